@@ -43,6 +43,8 @@ export interface Removed {
   readonly values: number;
   /** How many large values have stayed, for each reason. A reason completes the phrase "because …". */
   readonly kept: ReadonlyMap<string, number>;
+  /** Values have stayed only because another backup could not be read. */
+  readonly isUnfinished: boolean;
 }
 
 /** What the backup of a cluster says about its large values. */
@@ -59,8 +61,8 @@ interface Survey {
 
 interface Others {
   readonly surveys: readonly Survey[];
-  /** Why a backup could not be read. */
-  readonly doubt: string | undefined;
+  /** Why a backup could not be read, by its cluster. */
+  readonly doubts: ReadonlyMap<string, string>;
 }
 
 const objectsAtOnce = 16;
@@ -72,9 +74,9 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const newest = (await folder.snapshots()).at(-1);
   const settings = newest && (await settingsOf(folder, newest).catch(ignoreBackupError));
   const backups = (await findAll(removal)).filter((one) => one.clusterId !== clusterId);
-  const heir = newest && (await settingsOfHeir(folder, backups));
+  const { heir, unreadable } = newest ? await findHeir(folder, backups) : {};
   // An older snapshot may not name the store of the values, but a restored cluster usually keeps that store.
-  const stores = storesOf(removal, settings?.valuesTo || heir?.valuesTo);
+  const stores = storesOf(removal, settings?.valuesTo || heir?.settings.valuesTo);
   const valueStores: ObjectStore[] = [];
   for (const one of stores) if (await hasObjects(one, valuesPrefixOf(clusterId), signal)) valueStores.push(one);
   if (valueStores.length === 0 && !(await hasObjects(store, `${clusterId}/`, signal))) await findBackup(removal);
@@ -97,6 +99,8 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
         `If you do not need its data, or the new cluster backs up elsewhere, add --force`,
     );
   const isReplaced = heir !== undefined;
+  if (unreadable !== undefined && !isForced && !isReplaced)
+    throw new BackupError(`cannot tell whether another backup was restored from cluster ${clusterId}: ${unreadable}`);
   if (newest !== undefined && !isForced && !isReplaced)
     throw new BackupError(
       `no other backup at this URL was restored from cluster ${clusterId}, so ${folder.url} may have the only copy of its runs. ` +
@@ -104,29 +108,40 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
     );
   const hasValues = valueStores.length > 0 || (await listCopies(folder).next()).done !== true;
   const others = await surveyAll(hasValues ? backups : []);
-  if (!isForced) await checkCopies(folder, others);
+  if (!isForced && hasValues && heir !== undefined) await checkCopies(folder, heir.clusterId, others);
   const objects = await deleteObjects(folder);
   const removed = { objects, values: 0, kept: new Map<string, number>() };
   for (const valueStore of valueStores) await deleteValues(valueStore, { removal, mark, others, isUsed }, removed);
   // A cluster that returns would take a store without its anchor for an unmounted one.
   const unused = stores.filter((one) => isReplaced || one === store || isAbandoned(one, removal));
   for (const valueStore of isUsed ? [] : unused) await valueStore.delete(`${clusterId}/${anchorName}`, { signal });
-  return removed;
+  return { ...removed, isUnfinished: [...others.doubts.values()].some((doubt) => removed.kept.has(doubt)) };
 }
 
 function isAbandoned({ url }: ObjectStore, { isForced, abandonedStore }: Removal): boolean {
   return isForced && url === abandonedStore?.url;
 }
 
-/** The settings of a cluster among these that was restored from `folder`. A node that has started empty is no heir. */
-async function settingsOfHeir(folder: BackupFolder, backups: readonly Found[]): Promise<Settings | undefined> {
+interface Succession {
+  readonly heir?: { readonly clusterId: string; readonly settings: Settings };
+  /** Why a backup that may be the heir cannot be read. */
+  readonly unreadable?: string;
+}
+
+/** Finds a cluster among these that was restored from `folder`. A node that has started empty is no heir. */
+async function findHeir(folder: BackupFolder, backups: readonly Found[]): Promise<Succession> {
   const own = ownerText({ clusterId: folder.clusterId ?? "", mark: folder.mark ?? "" });
-  for (const { folder: other } of backups) {
-    const newest = (await other.snapshots()).at(-1);
-    const settings = newest && (await settingsOf(other, newest).catch(ignoreBackupError));
-    if (settings && ancestorsOf(settings).includes(own)) return settings;
+  let succession: Succession = {};
+  for (const { clusterId, folder: other, newest } of backups) {
+    try {
+      const settings = await settingsOf(other, newest);
+      if (settings && ancestorsOf(settings).includes(own)) return { heir: { clusterId, settings } };
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      succession = { unreadable: error.message };
+    }
   }
-  return undefined;
+  return succession;
 }
 
 /** The store of the backup and those of the values, each once. */
@@ -156,16 +171,16 @@ async function settingsOf(folder: BackupFolder, id: SnapshotId): Promise<Setting
 
 async function surveyAll(backups: readonly Found[]): Promise<Others> {
   const surveys: Survey[] = [];
-  let doubt: string | undefined;
+  const doubts = new Map<string, string>();
   for (const { clusterId, folder } of backups) {
     try {
       surveys.push(await survey(clusterId, folder));
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
-      doubt = `the backup of cluster ${clusterId} may need them, and cannot be read: ${error.message}`;
+      doubts.set(clusterId, `the backup of cluster ${clusterId} may need them, and cannot be read: ${error.message}`);
     }
   }
-  return { surveys, doubt };
+  return { surveys, doubts };
 }
 
 /**
@@ -211,7 +226,9 @@ async function takenBy(owner: Owner, store: ObjectStore, signal: AbortSignal): P
 }
 
 /** A restored cluster needs a moment to upload its values. Until then they are only on its disks, and in this backup. */
-async function checkCopies(folder: BackupFolder, { surveys }: Others): Promise<void> {
+async function checkCopies(folder: BackupFolder, heirId: string, { surveys, doubts }: Others): Promise<void> {
+  const doubt = doubts.get(heirId);
+  if (doubt !== undefined) throw new BackupError(`${folder.url} has large values, but ${doubt}`);
   const own = ownerText({ clusterId: folder.clusterId ?? "", mark: folder.mark ?? "" });
   const heirs = surveys.filter(({ settings }) => ancestorsOf(settings).includes(own));
   for await (const { key } of listCopies(folder)) {
@@ -276,7 +293,8 @@ function reasonToKeep(
   if (isUsed) return `cluster ${clusterId} still runs, and uses them`;
   if (mark !== undefined && ownerText(owner) !== ownerText({ clusterId, mark }))
     return "they belong to another cluster of the same ID";
-  if (others.doubt !== undefined) return others.doubt;
+  const [doubt] = others.doubts.values();
+  if (doubt !== undefined) return doubt;
   if (isAbandoned(valueStore, removal)) return undefined;
   if (others.surveys.some(({ sources }) => sources.has(ownerText(owner)))) return undefined;
   return (

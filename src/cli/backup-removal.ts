@@ -6,10 +6,11 @@ import { openObjectStore } from "../../cluster/object-store/open.js";
 import { countText } from "../../runs/views/phrase.js";
 import { variableOf } from "../node/options.js";
 import { isStoreUrl, searchOf, type Source } from "./continuous-backup.js";
-import { noteOf, UsageError } from "./errors.js";
+import { exits, noteOf, UsageError } from "./errors.js";
 import type { Output } from "./output.js";
 
-export async function remove(out: Output, source: Source, isForced: boolean): Promise<void> {
+/** @returns the exit code */
+export async function remove(out: Output, source: Source, isForced: boolean): Promise<number> {
   const { url, fromCluster: clusterId, env } = source;
   if (!isStoreUrl(url)) throw new UsageError(`${url} is no URL`, "Give the URL of --backup-to.");
   if (source.at !== undefined || source.index !== undefined)
@@ -21,11 +22,12 @@ export async function remove(out: Output, source: Source, isForced: boolean): Pr
   const open = (other: string) => openObjectStore(other, env);
   const abandonedStore = source.valuesTo ? open(source.valuesTo) : undefined;
   const removal = { ...search, clusterId, isForced, abandonedStore, valuesTo, open };
-  const { objects, values, kept } = await removeBackup(removal);
+  const { objects, values, kept, isUnfinished } = await removeBackup(removal);
   const folder = `${search.store.url}/${clusterId}`;
   const KeptValues = [...kept.values()].reduce((sum, count) => sum + count, 0);
   const summary = { URL: folder, Cluster: clusterId, Objects: objects, Values: values, KeptValues };
   const sentence = `Removed ${folder}: ${countText(objects, "object")} and ${countText(values, "large value")}.`;
   await out.done(summary, folder, sentence);
   for (const [reason, count] of kept) out.warn(noteOf(`kept ${countText(count, "large value")}, because ${reason}`));
+  return isUnfinished ? exits.data : 0;
 }

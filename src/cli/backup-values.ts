@@ -18,7 +18,8 @@ import { countText } from "../../runs/views/phrase.js";
 import { isSlctError } from "../../sdk/client.js";
 import type { Transport } from "../../sdk/client/transport.js";
 import { localValuesOf } from "../node/config.js";
-import { exits, noteOf, Stopped } from "./errors.js";
+import { isRefusedByStore } from "./download.js";
+import { exitCodeOf, exits, noteOf, Stopped } from "./errors.js";
 
 /** Where a command looks for values. */
 export interface Places {
@@ -39,8 +40,8 @@ export interface Gathered {
   /** How many of the found values exist only in the store outside of the backup. */
   readonly outside: number;
   readonly lacks: readonly Lack[];
-  /** The error of the place outside. */
-  readonly failure: string | undefined;
+  /** The error of the place outside. The values that it was not asked for count as missing. */
+  readonly failure: StoreError | undefined;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -88,13 +89,17 @@ export function sourceOfNodes(transport: Pick<Transport, "open">): Source {
       throw new StoreError("unreachable", "The connection broke before the end of a large value.", { cause });
     }
   }
+  const onRetry = (error: unknown) => {
+    if (isRefusedByStore(error)) throw error;
+  };
   return async (key, signal) => {
     try {
       const call = { method: "GET", path: `/value/${keyText(key)}`, timeoutMs: nodeMsMax, signal } as const;
-      const { headers, body } = await transport.open(call);
+      const { headers, body } = await transport.open({ ...call, onRetry });
       return { bytes: Number(headers.get("content-length")), chunks: chunksOf(body ?? []) };
     } catch (error) {
       if (isSlctError(error, "not_found")) return undefined;
+      if (isSlctError(error, "no_store") && error.details["reason"] === "not_configured") return undefined;
       // The transport has repeated the request already.
       throw isSlctError(error) ? new StoreError("refused", error.message) : error;
     }
@@ -139,7 +144,7 @@ async function gather(
   atOnce: number,
   use: (key: Key, value: Upload, signal: AbortSignal) => Promise<void>,
 ): Promise<Gathered> {
-  const gathered = { found: 0, outside: 0, lacks: [] as Lack[], failure: undefined as string | undefined };
+  const gathered = { found: 0, outside: 0, lacks: [] as Lack[], failure: undefined as StoreError | undefined };
   const copy = (key: Key, sources: readonly Source[]) =>
     copyValue(key, { sources, signal }, (value, life) => use(key, value, life));
   const copyFromOutside = async (key: Key): Promise<Copied> => {
@@ -148,7 +153,7 @@ async function gather(
       return await copy(key, [outside]);
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      gathered.failure = error.message;
+      gathered.failure = error;
       return "missing";
     }
   };
@@ -173,12 +178,36 @@ export function certainLacks({ lacks }: Gathered): Lack[] {
   return lacks.filter((lack) => lack.isCertain);
 }
 
+/**
+ * @param outcome what the command has left as it was
+ * @throws Stopped if the place outside cannot be read, or a value is certainly lost
+ */
+export function checkWhole(gathered: Gathered, outcome: string, advice: { unreadable: string; lost: string }): void {
+  const { failure } = gathered;
+  if (failure !== undefined)
+    throw new Stopped(
+      exitCodeOf(failure),
+      `large values cannot be read: ${failure.message}`,
+      outcome,
+      advice.unreadable,
+    );
+  const lost = certainLacks(gathered);
+  if (lost.length > 0)
+    throw new Stopped(
+      exits.data,
+      `${countText(lost.length, "large value")} not found`,
+      ...linesOf(lost),
+      outcome,
+      advice.lost,
+    );
+}
+
 /** Names each value that was not found, with the runs that need it. Empty if all were found. */
 export function lacksText(gathered: Gathered, advice: string): string {
   const certain = certainLacks(gathered);
   const doubtful = gathered.lacks.filter((lack) => !lack.isCertain);
   const texts = [
-    gathered.failure !== undefined && [`warning: large values cannot be read: ${gathered.failure}`],
+    gathered.failure !== undefined && [`warning: large values cannot be read: ${gathered.failure.message}`],
     certain.length > 0 && [
       `warning: ${countText(certain.length, "large value")} not found`,
       ...linesOf(certain),
@@ -196,7 +225,7 @@ function linesOf(lacks: readonly Lack[]): string[] {
   const lines = lacks
     .slice(0, linesMax)
     .map(({ key, holders, problem }) => `${holders.join(", ")}: ${keyText(key)} is ${problem}`);
-  return lacks.length > linesMax ? [...lines, "… slct backup verify -o json lists all"] : lines;
+  return lacks.length > linesMax ? [...lines, `… and ${lacks.length - linesMax} more`] : lines;
 }
 
 export function lacksOut(gathered: Gathered) {

@@ -20,6 +20,7 @@ import { remove } from "./backup-removal.js";
 import {
   certainLacks,
   checkValues,
+  checkWhole,
   lacksText,
   saveValues,
   sourceOfDirectory,
@@ -27,6 +28,7 @@ import {
   sourceOfStores,
   sourcesOfFile,
   stageValues,
+  type Gathered,
   type Places,
 } from "./backup-values.js";
 import {
@@ -54,12 +56,34 @@ const downloadsMax = 3;
 const firstByteMs = 60_000;
 const rescueHint = "To rescue all that a node has, stop it and run: slct backup --data-dir DIR FILE";
 
-interface Saving {
+const goOn = "To go on without the lost values, add --allow-missing-values.";
+const restoreAdvice = {
+  unreadable: `Repair the store, or name another one with --values-to URL. ${goOn}`,
+  lost: `If their store is not mounted, mount it. If another store has them, name it with --values-to URL. ${goOn}`,
+};
+const backupAdvice = {
+  unreadable: "Repair the store. To save only the records, add --without-values and choose another file.",
+  lost: `Check that all nodes see the same store. ${goOn}`,
+};
+
+interface Lenience {
+  readonly allowMissingValues?: boolean | undefined;
+}
+
+/** Where a command finds the large values, and whether it may end without some. */
+interface ValuesPlan<T> {
+  readonly placesOf: (contents: Contents, made: T) => Places;
+  /** @throws Stopped */
+  readonly judge: (values: Gathered, outcome: string) => void;
+}
+
+interface Saving extends Lenience {
   readonly stale?: boolean | undefined;
   readonly withoutValues?: boolean | undefined;
 }
 
-export async function backUp(shell: Shell, file: string, { stale, withoutValues }: Saving): Promise<void> {
+export async function backUp(shell: Shell, file: string, saving: Saving): Promise<void> {
+  const { stale, withoutValues, allowMissingValues } = saving;
   // These two names more likely come with a variable that is not set.
   if (file === "verify" || file === "remove")
     throw new UsageError("the URL is missing", `Write slct backup ${file} URL. To save to that file, write ./${file}`);
@@ -70,7 +94,10 @@ export async function backUp(shell: Shell, file: string, { stale, withoutValues 
     );
   const places = () => ({ inside: [], outside: sourceOfNodes(shell.requester.transport), signal: shell.signal });
   const write = (partial: string) => download(shell, partial, stale);
-  const { archive, summary, notes } = await save(file, write, withoutValues ? undefined : places);
+  // A job that allows a lost value must still fail while the whole store is away.
+  const judge = (values: Gathered, outcome: string) =>
+    checkWhole(allowMissingValues ? { ...values, lacks: [] } : values, outcome, backupAdvice);
+  const { archive, summary, notes } = await save(file, write, withoutValues ? undefined : { placesOf: places, judge });
   await shell.out.done(summary, file, described(archive));
   shell.out.warn(notes);
   if (stale) shell.out.warn(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
@@ -81,7 +108,7 @@ export async function backUpDirectory(
   out: Output,
   { env, stop }: Invocation,
   file: string,
-  { dataDir, withoutValues }: Saving & { readonly dataDir: string },
+  { dataDir, withoutValues, ...lenience }: Saving & { readonly dataDir: string },
 ): Promise<void> {
   const places = (contents: Contents) => ({
     inside: [sourceOfDirectory(dataDir, contents)],
@@ -89,7 +116,9 @@ export async function backUpDirectory(
     signal: stop.signal,
   });
   const write = (partial: string) => rescue({ dataDir, file: partial });
-  const { archive, summary, made, notes } = await save(file, write, withoutValues ? undefined : places);
+  const mount = `If their store is not mounted, mount it. ${goOn}`;
+  const plan = { placesOf: places, judge: judgeOf(lenience, { unreadable: `Repair the store. ${goOn}`, lost: mount }) };
+  const { archive, summary, made, notes } = await save(file, write, withoutValues ? undefined : plan);
   const { nodeId, term, index, unconfirmed } = made;
   await out.done({ ...summary, Term: term, Unconfirmed: unconfirmed }, file, described(archive));
   const lines = [
@@ -101,12 +130,14 @@ export async function backUpDirectory(
   out.warn(`${notes}${lines.join("\n")}\n`);
 }
 
+function judgeOf({ allowMissingValues }: Lenience, advice = restoreAdvice): ValuesPlan<unknown>["judge"] {
+  return (values, outcome) => {
+    if (!allowMissingValues) checkWhole(values, outcome, advice);
+  };
+}
+
 /** Replaces `file` only by an archive that is complete and valid. */
-async function save<T>(
-  file: string,
-  write: (partial: string) => Promise<T>,
-  placesOfValues: ((contents: Contents, made: T) => Places) | undefined,
-) {
+async function save<T>(file: string, write: (partial: string) => Promise<T>, plan: ValuesPlan<T> | undefined) {
   if (file === "-" || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
     throw new UsageError(`${file} is not a file`, "For example: slct backup prod.slctarc");
   if (statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
@@ -115,7 +146,8 @@ async function save<T>(
     const partial = join(dir, "backup.partial");
     const made = await write(partial);
     const contents = await readContents(partial);
-    const values = placesOfValues && (await saveValues(contents, placesOfValues(contents, made)));
+    const values = plan && (await saveValues(contents, plan.placesOf(contents, made)));
+    if (values) plan.judge(values, `${file} was not ${existsSync(file) ? "replaced" : "written"}.`);
     await move(partial, file);
     await syncDirectory(dirname(file));
     const summary = { File: file, Index: contents.header.index, Records: contents.trailer.records };
@@ -161,16 +193,18 @@ export async function check(out: Output, invocation: Invocation, from: string, r
     return;
   }
   const contents = await readContents(fileOf(from, moment));
-  const values = await checkValues(contents, await placesOfFile(source, contents));
+  // A file that needs a store is not whole, unless the user has asked about this store.
+  const outside = valuesTo ? sourceOfStores([valuesTo], { ...contents, settings: {} }, source.env) : undefined;
+  const values = await checkValues(contents, { inside: await sourcesOfFile(from), outside, signal: source.signal });
   await out.write(`${described(contents)}\n`);
   out.warn(lacksText(values, lackAdvice) + outsideText(values.outside));
-  if (certainLacks(values).length > 0) invocation.exitCode = exits.data;
+  if (certainLacks(values).length > 0 || values.failure !== undefined) invocation.exitCode = exits.data;
 }
 
 /** `slct backup remove`. The settings are those of the new cluster, so their cluster ID is not taken. */
-export function removeFrom(out: Output, invocation: Invocation, url: string, flags: Reading & { force?: true }) {
+export async function removeFrom(out: Output, invocation: Invocation, url: string, flags: Reading & { force?: true }) {
   const { settings, force = false, ...reading } = flags;
-  return remove(out, sourceOf(url, reading, variablesIn(settings), invocation), force);
+  invocation.exitCode = await remove(out, sourceOf(url, reading, variablesIn(settings), invocation), force);
 }
 
 async function placesOfFile(source: Source, contents: Contents): Promise<Places> {
@@ -184,7 +218,7 @@ function variablesIn(settings: string | undefined): Variables {
 type Variables = Record<string, string>;
 type NodeFlags = Partial<Record<"dataDir" | "id" | "clusterId" | "members", string>>;
 
-interface Restore extends Reading, NodeFlags {
+interface Restore extends Reading, NodeFlags, Lenience {
   readonly from: string;
   readonly to?: string;
   readonly embedded?: string;
@@ -192,18 +226,18 @@ interface Restore extends Reading, NodeFlags {
 }
 
 export async function restore(out: Output, invocation: Invocation, options: Restore): Promise<void> {
-  const { from, to, embedded, check: isCheck, settings, valuesTo, ...rest } = options;
+  const { from, to, embedded, check: isCheck, settings, valuesTo, allowMissingValues, ...rest } = options;
   const { at, index, fromCluster, backupKeyFile, ...flags } = rest;
   const moment = { at, index, fromCluster, backupKeyFile };
   const file = isStoreUrl(from) ? undefined : fileOf(from, { ...moment, to });
   if (isCheck) return check(out, invocation, from, { ...moment, settings, valuesTo });
   const variables = variablesIn(settings);
   const source = sourceOf(from, { ...moment, valuesTo }, variables, invocation);
-  if (to !== undefined) return restoreFile(out, source, to);
+  if (to !== undefined) return restoreFile(out, source, to, options);
   if ((file ?? settings ?? embedded) === undefined && Object.keys(flags).length === 0)
     throw new UsageError("say where the restore goes", "Add --to FILE, --settings FILE, or --embedded DIR");
   const node = embedded === undefined ? newNodeOf(flags, variables) : newEmbeddedNode(embedded);
-  const target = { node, variables, isEmbedded: embedded !== undefined };
+  const target = { node, variables, allowMissingValues, isEmbedded: embedded !== undefined };
   await checkUnused(node.dataDir);
   if (file === undefined)
     return withArchive({ ...source, newClusterId: node.clusterId }, async (contents, fetched) => {
@@ -248,19 +282,27 @@ function newNodeOf(flags: NodeFlags, variables: Variables): NewNode {
   return node;
 }
 
-async function restoreFile(out: Output, source: Source, file: string): Promise<void> {
+async function restoreFile(out: Output, source: Source, file: string, lenience: Lenience): Promise<void> {
   const write = (partial: string) => fetchArchive(source, partial);
-  const { archive, summary, notes } = await save(file, write, (contents, fetched) =>
-    placesOf(source, fetched, contents),
-  );
+  const { archive, summary, notes } = await save(file, write, {
+    placesOf: (contents, fetched) => placesOf(source, fetched, contents),
+    judge: judgeOf(lenience),
+  });
   await out.done(summary, file, described(archive));
   out.warn(notes);
 }
 
-/** Restores also if values are missing, because all other runs can continue. */
-export async function restoreWithValues(contents: Contents, places: Places, node: NewNode): Promise<void> {
+/** @throws Stopped if values are missing, and leaves the data directory as it was */
+export async function restoreWithValues(
+  contents: Contents,
+  places: Places,
+  node: NewNode,
+  lenience: Lenience = {},
+): Promise<void> {
   await restoreNode(contents, node, async () => {
-    process.stderr.write(lacksText(await stageValues(contents, places, node.dataDir), lackAdvice));
+    const values = await stageValues(contents, places, node.dataDir);
+    judgeOf(lenience)(values, "Nothing was restored.");
+    process.stderr.write(lacksText(values, lackAdvice));
   });
 }
 
@@ -274,10 +316,10 @@ async function restoreDirectory(
   archive: Contents,
   name: string,
   places: Places,
-  { node, ...settings }: NewSettings & { readonly node: NewNode },
+  { node, ...settings }: NewSettings & Lenience & { readonly node: NewNode },
 ): Promise<void> {
   process.stdout.write(`${described({ ...archive, file: name })}\n`);
-  await restoreWithValues(archive, places, node);
+  await restoreWithValues(archive, places, node, settings);
   process.stdout.write(`${node.dataDir}: node ${node.id} of cluster ${node.clusterId}\n`);
   process.stderr.write(noteOf(...repeatedStepsLines));
   process.stderr.write(optionsText(archive, settings));

@@ -113,12 +113,10 @@ export function withArchive<T>(source: Source, use: (contents: Contents, fetched
 /** Restores into a temporary directory, reads all large values, and says what it got. @returns the exit code */
 export function verify(out: Output, source: Source): Promise<number> {
   return withArchive(source, async (contents, fetched) => {
-    const { header, trailer, settings } = contents;
+    const { header, trailer } = contents;
     const { folder, reached, earliest, entries, damage } = fetched;
-    const places = placesOf(source, fetched, contents);
-    // Nodes that store this option also copy their values, so their backup must not depend on the store.
-    const mustBeWhole = settings.valuesTo !== undefined;
-    const values = await checkValues(contents, mustBeWhole ? { ...places, outside: undefined } : places);
+    // The backup is for the loss of the store of values too, so a value that only that store has counts as missing.
+    const values = await checkValues(contents, { inside: sourcesOfFolder(folder, contents), signal: source.signal });
     const MissingValues = lacksOut(values);
     const summary = {
       URL: folder.url,
@@ -141,7 +139,7 @@ export function verify(out: Output, source: Source): Promise<number> {
     await out.done(summary, folder.url, sentence);
     const repair =
       "If the cluster still has a missing value, its leader copies it with the next snapshot, or after a restart";
-    out.warn(lacksText(values, mustBeWhole ? repair : lackAdvice) + outsideText(values.outside));
+    out.warn(lacksText(values, repair));
     return damage.length === 0 && MissingValues.length === 0 ? 0 : exits.data;
   });
 }

@@ -4,7 +4,7 @@
 import { createHash } from "node:crypto";
 import type { Upload } from "../../cluster/object-store/store.js";
 import { parseKey } from "../../protocol/large-values.js";
-import { SlctError, type CallOptions } from "../../sdk/client.js";
+import { isSlctError, SlctError, type CallOptions } from "../../sdk/client.js";
 import type { Transport } from "../../sdk/client/transport.js";
 import { exits, Stopped, UsageError } from "./errors.js";
 
@@ -20,6 +20,12 @@ export class BrokenDownload extends SlctError {
   constructor(cause: unknown) {
     super("unreachable", "the connection broke before the end of the value", { cause });
   }
+}
+
+/** The response 503 of a node that has no store, or whose store refuses one value, stays the same. So it is not retried. */
+export function isRefusedByStore(error: unknown): boolean {
+  const lasting: readonly unknown[] = ["not_configured", "denied", "refused", "bad_url"];
+  return isSlctError(error, "no_store") && lasting.includes(error.details["reason"]);
 }
 
 export interface DownloadOptions extends Pick<CallOptions, "signal" | "timeoutMs" | "onRetry"> {

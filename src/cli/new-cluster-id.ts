@@ -23,7 +23,9 @@ export async function checkNewId(
   const url = backupTo ?? source.url;
   // The restore itself refuses the ID of the old cluster.
   if (!isStoreUrl(url) || contents.seed === undefined || clusterId === contents.header.clusterId) return;
-  const folder = await backupAt({ ...source, url }, clusterId).catch(() => undefined);
+  const folder = await backupAt({ ...source, url }, clusterId).catch((error: unknown) => {
+    process.stderr.write(noteOf(`warning: cannot check that the ID ${clusterId} is new: ${(error as Error).message}`));
+  });
   if (folder?.mark === undefined) return;
   const advice = "a cluster ID that you have never used";
   if (backupTo !== undefined && folder.mark !== restoredMarkOf(contents, contents.seed, clusterId))

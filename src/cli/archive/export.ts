@@ -24,7 +24,6 @@ export interface Export {
    */
   readonly untilMs: number;
   readonly retentionMs: number;
-  readonly acceptsGap: boolean;
   /** A file ends when it reaches one of these. The bytes are those before compression. */
   readonly fileRunsMax: number;
   readonly fileBytesMax: number;
@@ -105,10 +104,10 @@ async function* filesOf(all: AsyncIterable<Line>, { fileRunsMax, fileBytesMax }:
   if (lines.length > 0) yield lines;
 }
 
-async function passGap({ source, clock, retentionMs, acceptsGap }: Export, progress: Progress): Promise<Progress> {
+async function passGap({ source, clock, retentionMs }: Export, progress: Progress): Promise<Progress> {
   const gap = await findGap(source, progress, { nowMs: clock(), retentionMs });
   if (gap === undefined) return progress;
-  if (!acceptsGap) throw gap;
+  if (!source.acceptsGap) throw gap;
   source.warn(gap.message);
   return { ...progress, GapAccepted: true };
 }

@@ -7,7 +7,8 @@ import { isSlctError, type CallOptions, type Client, type Codecs, type SlctError
 import { pages, type Page } from "../../../sdk/client/request.js";
 import type { Transport } from "../../../sdk/client/transport.js";
 import { encode } from "../../../sdk/values/codec.js";
-import { exits, isPassing, Stopped } from "../errors.js";
+import { isRefusedByStore } from "../download.js";
+import { exits, isPassing, Stopped, Unfinished } from "../errors.js";
 import type { Timeline } from "../runs/tree.js";
 import { lineOf, type End } from "./files.js";
 
@@ -23,7 +24,11 @@ export interface Source {
   readonly allowsEncoded: boolean;
   /** The maximum length of a timeline. The line of a run with a longer one has only its beginning. */
   readonly timelineCharactersMax: number;
+  /** The export continues although runs may be deleted, or the store of the cluster refuses values. */
+  readonly acceptsGap: boolean;
   readonly warn: (message: string) => void;
+  /** Reports a part of a run that the archive will never have. */
+  readonly onLoss: (message: string) => void;
 }
 
 export interface Line {
@@ -41,10 +46,14 @@ const readsMax = 8;
 /** The export searches at most this many of the newest runs for one that a codec can read. */
 const witnessesMax = 1000;
 
-/** The response 503 of a node that has no store, or whose store refuses one value, stays the same. So it is not retried. */
-export function isRefusedByStore(error: unknown): boolean {
-  const lasting: readonly unknown[] = ["not_configured", "denied", "refused", "bad_url"];
-  return isSlctError(error, "no_store") && lasting.includes(error.details["reason"]);
+/**
+ * A store that refuses may only be unmounted, and a run gets only one line. So the user decides whether its value is lost.
+ * @throws Unfinished
+ */
+export function checkGivenUp({ acceptsGap }: Source, ID: string, error: unknown): void {
+  if (acceptsGap || (isSlctError(error, "no_store") && error.details["reason"] === "not_configured")) return;
+  const giveUp = "If it can never be read, add --accept-gap once.";
+  throw new Unfinished(error, `The next export continues with this large value of ${ID}. ${giveUp}`);
 }
 
 /** The options of a call that may need a large value. */
@@ -139,7 +148,7 @@ async function readLine(source: Source, listed: Ended): Promise<Line[]> {
       line = lineWith(listed, { ...listed, ...noSteps });
     }
     if (problem !== undefined && !isWished)
-      source.warn(`${ID} cannot be read, so its line lacks steps or values: ${(problem as Error).message}`);
+      source.onLoss(`${ID} cannot be read, so its line lacks steps or values: ${(problem as Error).message}`);
     return [line];
   } catch (error) {
     if (!isSlctError(error, "not_found")) throw error;
@@ -166,7 +175,8 @@ function lineWith({ ID, Version, EndedAt }: End, fields: object): Line {
  */
 async function checkIsOfRun(source: Source, ID: string, error: unknown): Promise<void> {
   source.calls.signal?.throwIfAborted();
-  if (!isSlctError(error) || isRefusedByStore(error)) return;
+  if (isRefusedByStore(error)) return checkGivenUp(source, ID, error);
+  if (!isSlctError(error)) return;
   const codec = error.details["Codec"];
   if (error.code === "encoded" || codec !== undefined) {
     if (source.allowsEncoded || (error.code !== "encoded" && (await readsAnyRun(source, codec)))) return;
@@ -194,7 +204,7 @@ async function readsAnyRun(source: Source, codec: unknown): Promise<boolean> {
 }
 
 async function readPages(source: Source, ID: string): Promise<Timeline> {
-  const { client, timelineCharactersMax, warn } = source;
+  const { client, timelineCharactersMax, onLoss } = source;
   const ask = (page: Page) => client.getTimeline(ID, { ...callsOf(source), ...page, values: "full", items: true });
   const Records: RecordOut[] = [];
   let rest: Pick<TimelineOut, "Totals" | "Missing"> = {};
@@ -205,7 +215,7 @@ async function readPages(source: Source, ID: string): Promise<Timeline> {
     if (Cursor === null) break;
     characters += JSON.stringify(records).length;
     if (characters <= timelineCharactersMax) continue;
-    warn(`the timeline of ${ID} is too long for one line, which has its first ${Records.length} records`);
+    onLoss(`the timeline of ${ID} is too long for one line, which has its first ${Records.length} records`);
     return { ID, Records, ...rest, Complete: false };
   }
   return { ID, Records, ...rest, Complete: true };

@@ -4,25 +4,21 @@
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { transfer } from "../../../cluster/object-store/transfer.js";
 import { isSlctError, SlctError } from "../../../sdk/client.js";
-import { BrokenDownload, DamagedValue, download } from "../download.js";
+import { BrokenDownload, DamagedValue, download, isRefusedByStore } from "../download.js";
 import { Unfinished } from "../errors.js";
-import { callsOf, isRefusedByStore, type Line, type Source } from "./source.js";
+import { callsOf, checkGivenUp, type Line, type Source } from "./source.js";
 
-/**
- * If the download of a value breaks off this often, the value counts as damaged. With fewer attempts, a bad network
- * could cost the archive a value.
- */
+/** If the download of a value breaks off this often, the export stops. */
 const downloadsMax = 12;
 
-/**
- * Copies the large values that the archive lacks. A value that cannot be read causes a warning, and does not stop the
- * export.
- */
+/** Copies the large values that the archive lacks. A lost value does not stop the export, but one that cannot be read does. */
 export async function copyValues(lines: readonly Line[], source: Source, store: ObjectStore, signal: AbortSignal) {
   for (const { end, keys } of lines) {
     for (const key of keys) {
       await copyValue(key, source, store, signal).catch((error: unknown) => {
-        if (isLost(error)) return source.warn(`the archive lacks a large value of ${end.ID}: ${error.message}`);
+        if (isUnreadable(error)) checkGivenUp(source, end.ID, error);
+        if (isUnreadable(error) || isLost(error))
+          return source.onLoss(`the archive lacks a large value of ${end.ID}: ${(error as Error).message}`);
         if (!(error instanceof SlctError)) throw error;
         throw new Unfinished(error, `The next export continues with this large value of ${end.ID}.`);
       });
@@ -40,7 +36,10 @@ async function copyValue(key: string, source: Source, store: ObjectStore, signal
   await transfer(attempt, { signal });
 }
 
-function isLost(error: unknown): error is Error {
-  if (error instanceof DamagedValue || error instanceof BrokenDownload) return true;
-  return isSlctError(error, "not_found", "forbidden", "bad_id", "internal") || isRefusedByStore(error);
+function isLost(error: unknown): boolean {
+  return error instanceof DamagedValue || isSlctError(error, "not_found", "forbidden", "bad_id");
+}
+
+function isUnreadable(error: unknown): boolean {
+  return error instanceof BrokenDownload || isSlctError(error, "internal") || isRefusedByStore(error);
 }

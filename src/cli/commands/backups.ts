@@ -22,6 +22,9 @@ const keyFile = () => new Option("--backup-key-file <file>", "with a URL: the ke
 const valuesTo = () =>
   new Option("--values-to <url>", "the store in which the old cluster has its large values, if the backup lacks them");
 
+const allowMissing = () =>
+  new Option("--allow-missing-values", "go on although large values are lost. The runs that need them cannot continue");
+
 export function addBackup(program: Command): void {
   program
     .command("backup")
@@ -41,6 +44,7 @@ export function addBackup(program: Command): void {
     .option("--stale", "save the records of one node, even without a leader. They may be out of date")
     .option("--data-dir <dir>", "rescue a cluster that lost its majority: read the whole log of this stopped node")
     .option("--without-values", "save only the records. A restore then needs the store of the large values")
+    .addOption(allowMissing())
     .addOption(at())
     .addOption(index())
     .addOption(fromCluster())
@@ -51,7 +55,7 @@ export function addBackup(program: Command): void {
       "--force",
       "after `remove`: also if no restored cluster has a backup at that URL. Large values then stay, unless --values-to names their store",
     )
-    .action(async (file, url, { stale, dataDir, withoutValues, ...flags }, command) => {
+    .action(async (file, url, { stale, dataDir, withoutValues, allowMissingValues, ...flags }, command) => {
       const { backUp, backUpDirectory, check, removeFrom } = await import("../backups.js");
       const out = outputOf(command);
       const invocation = invocationOf(command);
@@ -60,8 +64,9 @@ export function addBackup(program: Command): void {
       if (url !== undefined && file === "verify" && !flags.force) return check(out, invocation, url, flags);
       if (url !== undefined || Object.keys(flags).length > 0)
         throw new UsageError("give one file to save to", "Or test a backup: slct backup verify URL");
-      if (dataDir !== undefined) return backUpDirectory(out, invocation, file, { dataDir, withoutValues });
-      return act<[unknown]>((shell) => backUp(shell, file, { stale, withoutValues }))(command);
+      if (dataDir !== undefined)
+        return backUpDirectory(out, invocation, file, { dataDir, withoutValues, allowMissingValues });
+      return act<[unknown]>((shell) => backUp(shell, file, { stale, withoutValues, allowMissingValues }))(command);
     });
 }
 
@@ -75,6 +80,7 @@ export function addRestore(program: Command): void {
     .addOption(fromCluster())
     .addOption(keyFile())
     .addOption(valuesTo())
+    .addOption(allowMissing().conflicts("check"))
     .option("--check", "only read the backup, and print its contents")
     .addOption(
       new Option("--to <file>", "with a URL: write a file as `slct backup` does, and no data directory").conflicts([

@@ -7,7 +7,7 @@ import { parseDuration } from "../../../protocol/duration.js";
 import { countText } from "../../../runs/views/phrase.js";
 import type { Export } from "../archive/export.js";
 import { instant, key, time, whole } from "../arguments.js";
-import { noteOf } from "../errors.js";
+import { exits, noteOf, Stopped } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, type Shell } from "../shell.js";
 
@@ -40,7 +40,10 @@ export function addExport(run: Command): void {
     .option("--prefix <text>", "only runs whose IDs begin with this", key)
     .option("--retention <time>", "how long finished runs are kept, to detect a gap (default: ask the nodes)", time)
     .option("--new-archive", "begin a new archive in a folder whose archive is gone")
-    .option("--accept-gap", "continue although runs may have been deleted before their export")
+    .option(
+      "--accept-gap",
+      "continue although runs may have been deleted before their export, or parts of them cannot be read",
+    )
     .option("--allow-encoded", "export a run that no codec can read without its values and steps")
     .option("--plain", "with --codec: write the values of encoded runs as plain text")
     .option("--runs-per-file <n>", "an hour with more runs gets several files", whole(1), 50_000)
@@ -75,11 +78,18 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const url = /^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`;
   const store = openObjectStore(url, env);
   const warn = (message: string) => out.warn(noteOf(message));
+  const acceptsGap = flags.acceptGap ?? false;
+  let losses = 0;
+  const onLoss = (message: string) => {
+    losses++;
+    warn(message);
+  };
   const allowsEncoded = flags.allowEncoded ?? false;
   const isSealed = codecs.length > 0 && !flags.plain;
   const readers = isSealed
     ? { client: shell.withoutCodecs, sealing: { client: shell.client, codecs } }
     : { client: shell.client };
+  const reading = { prefix, allowsEncoded, acceptsGap, timelineCharactersMax };
   const calls = await patient();
   const { headers } = await requester.send("GET", "/token", calls);
   const clusterId = headers.get("slct-cluster-id") ?? undefined;
@@ -87,12 +97,11 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const job: Export = {
     clusterId,
     folder: folder && flags.newArchive ? { ...folder, hasArchive: false } : folder,
-    source: { ...readers, transport: requester.transport, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
+    source: { ...readers, ...reading, transport: requester.transport, calls, warn, onLoss },
     store,
     namespace,
     untilMs: until,
     retentionMs: retentionMsOf(flags, headers.get("slct-retention-ms") ?? undefined),
-    acceptsGap: flags.acceptGap ?? false,
     fileRunsMax: flags.runsPerFile,
     fileBytesMax,
     clock: Date.now,
@@ -103,6 +112,10 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
     const { File, Runs } = written;
     runs += Runs;
     await out.done(written, File, `${File}: ${countText(Runs, "run")}`);
+  }
+  if (losses > 0 && !acceptsGap) {
+    const message = `${countText(runs, "run")} exported to ${store.url}, but without the parts that are named above`;
+    throw new Stopped(exits.data, message, "The next export continues behind these runs.");
   }
   if (out.format !== "table") return;
   await out.write(`${countText(runs, "run")} exported to ${store.url}.\n`);

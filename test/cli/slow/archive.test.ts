@@ -38,12 +38,14 @@ function stage(options: TestClusterOptions = {}) {
     prefix: "",
     allowsEncoded: false,
     timelineCharactersMax: Infinity,
+    acceptsGap: false,
     warn,
+    onLoss: warn,
   };
   const begin = (job: Partial<Export> = {}, source: Partial<Source> = {}) =>
     exportRuns({
       source: { ...usual, ...source },
-      ...{ store, namespace: "", untilMs: Infinity, retentionMs: 7 * dayMs, acceptsGap: false },
+      ...{ store, namespace: "", untilMs: Infinity, retentionMs: 7 * dayMs },
       ...{ fileRunsMax: Infinity, fileBytesMax: Infinity, clock: () => cluster.time.now() },
       ...{ signal: new AbortController().signal, ...job },
     });
@@ -347,7 +349,7 @@ describe("gaps", () => {
     expect(await failureOf(run())).toMatch(gap);
     await finish("b");
     expect(await failureOf(run())).toMatch(gap);
-    await run({ acceptsGap: true });
+    await run({}, { acceptsGap: true });
     await finish("c");
     await run();
     expect(await ids()).toEqual(["a", "b", "c"]);
@@ -412,7 +414,7 @@ describe("gaps", () => {
     await run(believed);
     await cluster.advance("8d");
     expect(await failureOf(run(believed))).toMatch(/^65 [^]*echo\/a and all runs before it are deleted[^]*--retention/);
-    await run({ ...believed, acceptsGap: true });
+    await run(believed, { acceptsGap: true });
     expect(await run(believed)).toEqual([]);
   });
 
@@ -449,4 +451,20 @@ test("large values are copied before the file that names them, and a lost one st
   const { $slct: key } = line?.Input as Reference;
   expect(Buffer.from((await store.get(`values/${key}`)) ?? []).toString()).toBe(JSON.stringify(large));
   expect(warnings).toEqual([expect.stringContaining("the archive lacks a large value of idle/lost")]);
+});
+
+test("an export does not read the values of its archive, which may be in cold storage", async () => {
+  const { cluster, client, store, run, ids } = stage({ largeValues: true });
+  await cluster.complete((await client.start(echo, "x".repeat(300_000), { id: "first" })).result());
+  await run();
+  const body = JSON.stringify({ Input: (await linesIn(store))[0]?.Input });
+  await cluster.advance(1);
+  await cluster.fetch("http://memory/run/idle%2Fagain", {
+    method: "PUT",
+    headers: { "content-type": "application/json" },
+    body,
+  });
+  await client.run("idle/again").terminate();
+  await run({ store: { ...store, getStream: () => Promise.reject(new StoreError("refused", "Cold storage.")) } });
+  expect(await ids()).toEqual(["first", "idle/again"]);
 });

@@ -35,7 +35,8 @@ let peer: string;
 let node: Started;
 let key: string;
 
-const run = (...args: string[]) => spawnSlct(api, args, undefined, { TMPDIR: at("tmp") });
+const run = (...args: string[]) =>
+  spawnSlct(api, args, undefined, { TMPDIR: at("tmp"), XDG_CONFIG_HOME: at("config") });
 const namesOf = (id: string, dir = id) => [
   "--id",
   "n1",
@@ -111,6 +112,56 @@ test("the backup of an idle cluster is not removed", async () => {
   expect([code, err]).toEqual([65, expect.stringContaining("cluster old still runs")]);
 });
 
+test("a backup without its values fails, and the earlier file stays", async () => {
+  expect(await run("backup", at("hourly"))).toMatchObject({ code: 0 });
+  const good = readFileSync(at("hourly"));
+  const outcomeOf = async (...args: string[]) => {
+    const { code, err } = await run(...args);
+    return [code, err.includes("was not replaced"), readFileSync(at("hourly")).equals(good)];
+  };
+  const file = filesIn(at("values")).find((one) => one.endsWith(key)) ?? "";
+  renameSync(file, at("value"));
+  expect(await outcomeOf("backup", at("hourly"))).toEqual([65, true, true]);
+  const allowed = await run("backup", at("lacking"), "--allow-missing-values");
+  expect([allowed.code, allowed.err]).toEqual([0, expect.stringContaining(`order: ${key} is missing`)]);
+  const restore = ["restore", "--from", at("lacking"), ...namesOf("lacks")];
+  expect(await run(...restore)).toMatchObject({ code: 65 });
+  expect(readdirSync(at("lacks"))).toEqual([]);
+  expect(await run(...restore, "--allow-missing-values")).toMatchObject({ code: 0 });
+  renameSync(at("value"), file);
+  // The file is not whole, although the store has the value again.
+  expect(await run("backup", "verify", at("lacking"))).toMatchObject({ code: 65 });
+  expect(await run("backup", "verify", at("lacking"), "--values-to", `file:${at("values")}`)).toMatchObject({
+    code: 0,
+  });
+  renameSync(at("values"), at("unmounted"));
+  expect(await outcomeOf("backup", at("hourly"), "--allow-missing-values")).toEqual([74, true, true]);
+  renameSync(at("unmounted"), at("values"));
+});
+
+test("an export stops before a value that it cannot read, and fails if it has lost one", async () => {
+  const headers = { "content-type": "application/json" };
+  const end = async (id: string, $slct: string) => {
+    const body = JSON.stringify({ Input: { $slct, bytes: content.length } });
+    await fetch(`${api}/run/scan%2F${id}`, { method: "PUT", headers, body });
+    expect(await run("run", "terminate", `scan/${id}`)).toMatchObject({ code: 0 });
+  };
+  const exportRuns = () => run("run", "export", "--to", at("archive"), "--until", "now");
+  await end("1", key);
+  renameSync(at("values"), at("unmounted"));
+  const stopped = await exportRuns();
+  expect([stopped.code, existsSync(at("archive/runs"))]).toEqual([75, false]);
+  renameSync(at("unmounted"), at("values"));
+  expect(await exportRuns()).toMatchObject({ code: 0 });
+  expect(readFileSync(at("archive/values", key)).equals(content)).toBe(true);
+  await end("lost", key.replace(/[0-9a-f]{64}$/, "0".repeat(64)));
+  const lossy = await exportRuns();
+  expect([lossy.code, lossy.err]).toEqual([65, expect.stringContaining("lacks a large value of scan/lost")]);
+  expect(await exportRuns()).toMatchObject({ code: 0 });
+  expect(await run("state", "rm", "scan/1", "scan/lost")).toMatchObject({ code: 0, err: "" });
+  await save("exported", null);
+});
+
 test("a file has the values, and a copy in the backup is encrypted", async () => {
   expect(await run("backup", at("whole"))).toMatchObject({ code: 0, err: "" });
   expect(await run("backup", at("bare"), "--without-values")).toMatchObject({ code: 0, err: "" });
@@ -168,6 +219,11 @@ test("a backup from which no other one was restored is not removed", async () =>
     65,
     expect.stringContaining("no other backup at this URL was restored from cluster new"),
   ]);
+});
+
+test("a removal asks for the key of a backup that it cannot read", async () => {
+  const { code, err } = await run("backup", "remove", url, "--from-cluster", "old");
+  expect([code, err.includes("--backup-key-file"), err.includes("--force")]).toEqual([65, true, false]);
 });
 
 test("the backup of the dead cluster is removed, and the new one is whole without it", async () => {
