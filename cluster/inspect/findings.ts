@@ -12,7 +12,7 @@ import { waitersOf } from "./channel.js";
 import { mayHaveFailedCompensation } from "../../migrations/compensations.js";
 import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
-import { findingOf, membersMax, problemIn } from "./problems.js";
+import { findingOf, isOutcome, membersMax, problemIn } from "./problems.js";
 import type { Reader } from "./reader.js";
 import { errorOf, sinceOf } from "./state.js";
 import { groupOf } from "./traffic.js";
@@ -30,6 +30,7 @@ export function* findInState(reader: Reader, state: State, survey: Survey): Step
   const problem = paused || mayHaveFailedCompensation(status, lastError) ? problemIn(reader, state) : undefined;
   const own = problem && findingOf(problem, id);
   if (own) return own;
+  if (status === "failed" && isOutcome(reader, state)) return undefined;
   if (status === "failed" || problem || gaveUp(paused?.reason)) {
     const about = { ...(lastError && { Error: lastError }), ...(problem && { Problem: problem.Code }) };
     return {

@@ -10,6 +10,8 @@ import type { FindingOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { findingAttempt } from "../../runs/format/attempts.js";
+import { owedBy } from "../../runs/format/owed.js";
+import { isDecided } from "../../runs/views/outcome.js";
 import { owedOf, problemOf, stallOf } from "../../runs/views/problem.js";
 import { readRetrySelect } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
@@ -56,6 +58,16 @@ export function problemIn(reader: Reader, state: State, workers?: readonly Worke
   if (view === undefined) return undefined;
   const hold = status === "pending" ? holdAt(holdsOut(readHolds(reader)), id) : undefined;
   return isEnd(view.status) ? owedOf(out, view.done) : problemOf({ state: out, run: view.run, workers, hold });
+}
+
+/** Whether a failed state is a run whose own code has decided that failure, and that owes no compensation. */
+export function isOutcome(reader: Reader, state: State): boolean {
+  const data = dataOf(reader, state);
+  if (data === undefined) return false;
+  reader.spend(data.length);
+  const out = { ID: state.id, Status: state.status } as StateOut;
+  const done = viewOf(out, JSON.parse(decoder.decode(data)))?.done;
+  return done !== undefined && "error" in done.result && isDecided(done.result.error) && !owedBy(done);
 }
 
 /** Undefined for the problems that count as `failed`. */

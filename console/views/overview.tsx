@@ -47,7 +47,7 @@ export function Overview() {
         text={
           isNew
             ? "Three lines, in any terminal. This page follows along."
-            : "Waiting is normal. Only what is stuck or has failed appears here."
+            : "Waiting is normal. Only what is stuck or has failed unexpectedly appears here."
         }
       />
       <div class="box stuck">

@@ -2,7 +2,7 @@
  * The problems of runs as findings (docs/reference/problems.md), with real workers.
  */
 import { expect, test } from "vitest";
-import { activity, implement, workflow, type RunContext, type WorkerOptions } from "../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type RunContext, type WorkerOptions } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, change, run } from "./run-fixture.js";
 
@@ -100,4 +100,27 @@ test("none for a pause by a person, a run with a callback, and states that are n
     await cluster.client.putState(id, { Data: {}, Selects, Labels: { slct: "retrying" } });
   await cluster.client.pauseState("job/2", "code_changed: by hand");
   expect(await findings("&older=0")).toEqual([]);
+});
+
+const declined = () => Promise.reject(new Failure("the card was declined", { code: "declined" }));
+const broken = (p: RunContext) => p.step("ship", () => Promise.reject(new Error("down")), { retry: { attempts: 1 } });
+
+test.each<[string, (p: RunContext) => PromiseLike<unknown>, string[]]>([
+  ["its own Failure", declined, []],
+  ["a Failure without a code", () => Promise.reject(new Failure("no")), []],
+  [
+    "the Failure of a step, and a compensation",
+    (p) => (p.defer(() => p.step("undo", () => 1)), p.step("pay", declined)),
+    [],
+  ],
+  ["its own Failure for a failed step", (p) => broken(p).then(undefined, declined), []],
+  ["a failed compensation", (p) => (p.defer(() => p.step("undo", declined)), declined()), ["owed"]],
+  ["a step without further attempts", broken, ["failed"]],
+  ["its timeout", (p) => p.inbox("go"), ["failed"]],
+])("the findings of a run that has failed with %s", async (_, code, kinds) => {
+  worker({ workflows: [order(1, code)] });
+  await change(`PUT ${run("order/1")}`, { Timeout: "1m" });
+  await cluster.advance("2m");
+  expect((await ask(`GET ${run("order/1")}`)).body.Status).toBe("failed");
+  expect((await findings()).map(({ Kind }) => Kind)).toEqual(kinds);
 });

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import ts from "typescript";
 import { expect, test } from "vitest";
 import { codeRows } from "../../tools/reference/error-codes.js";
+import { undecidedCodes } from "../../runs/views/outcome.js";
 import { referencePages } from "../../tools/reference/pages.js";
 import { codesIn } from "../../tools/reference/thrown-codes.js";
 import { errorCodes } from "../../protocol/errors.js";
@@ -41,6 +42,11 @@ function programOf(files: readonly string[]): ts.Program {
     host,
   );
 }
+
+test("a code with which slct fails a run is a finding, unless code or a person has decided it", () => {
+  const failing = Object.entries(codeRows).flatMap(([code, { run }]) => (run?.includes("fail") ? code : []));
+  expect(failing.filter((code) => !undecidedCodes.has(code)).sort()).toEqual(["aborted", "failed", "refused"]);
+});
 
 test("every exported name has a docstring", () => {
   const entries = ["sdk/client.ts", "sdk/sdk.ts", "src/testing/testing.ts"];

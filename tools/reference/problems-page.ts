@@ -78,7 +78,7 @@ const findings: Readonly<Record<FindingOut["Kind"], string>> = {
     "No case of the state has a known sender or receiver. Its select has no timer, and has waited for `older` and twice as long as any wait at similar channels.",
   full: "A buffer has been full for `older`. A buffer for one value counts only while a sender waits.",
   failed:
-    "The state has ended as `failed`, and has `Ended: true`. This includes a child or a task whose caller has handled the failure. It is listed until it is retried or deleted. Or it is paused with the `Problem` `bug`, `refused` or `out_of_attempts`.",
+    "The state has ended as `failed`, and has `Ended: true`. A run that has failed with its own `Failure`, such as a declined card, is an outcome and is left out. So this lists failures that nobody has decided: those with `maybeDone`, such as a step without further attempts, and those with a [code of slct](errors.md) or an HTTP status as their code, such as `timeout`. It includes a child or a task whose caller has handled the failure, until that is retried or deleted. Or the state is paused with the `Problem` `bug`, `refused` or `out_of_attempts`.",
   held: "Runs have [this problem](#problems-of-runs). Those of one workflow are one finding, with up to 10 of them as `Members`.",
   no_worker:
     "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",

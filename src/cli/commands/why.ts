@@ -39,7 +39,7 @@ export function addHistory(run: Command): void {
 }
 
 export function addFindings(program: Command): void {
-  listing(program, "findings", "list what is stuck, then the runs that have failed")
+  listing(program, "findings", "list what is stuck, then the failures that no code has decided")
     .option("--older <time>", "ignore shorter waits: seconds, or a time such as 1h", seconds, 60)
     .action(act((shell, options) => table(shell, "/findings", options, findings)));
 }
@@ -100,7 +100,7 @@ const changes: View<out.ChangeOut> = {
 
 const findings: View<out.FindingOut> = {
   nameOf: ({ Members, Chan }) => Members[0] ?? Chan,
-  // A declined card fails its run, and must not hide what is stuck.
+  // A run that has ended waits for nobody, and must not hide what is stuck.
   forPeople: (rows) => [...rows.filter(({ Ended }) => !Ended), ...rows.filter(({ Ended }) => Ended)],
   columns: {
     FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `paused: ${Problem}`),
