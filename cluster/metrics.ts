@@ -1,5 +1,5 @@
 /**
- * All metrics of the node, with name and help text. They use base units, and labels from closed sets.
+ * All metrics of the node, with name and help text. They use base units. Labels come from closed sets, or have a bound.
  */
 import { Counter, Gauge, Histogram, Registry, type Metric } from "prom-client";
 import { keys } from "../select/keys.js";
@@ -10,6 +10,7 @@ import type { ContinuousBackup } from "./backup/continuous.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { DriverMetrics } from "./driver.js";
 import type { Health } from "./health/health.js";
+import { countedStatuses, labelsOfWork, type Work } from "./inspect/work.js";
 import { alarmKinds, type AlarmKind } from "./links.js";
 import type { Members } from "./members/members.js";
 import type { RequestMetrics, Requests } from "./requests/requests.js";
@@ -21,6 +22,10 @@ export interface Gauges {
   readonly states: () => StatusCounts;
   readonly values: () => ValueCounts;
   readonly alarms: () => readonly AlarmKind[];
+  /** Only the leader has rows, so that a sum over the nodes counts each run once. */
+  readonly work: () => Promise<readonly Work[]>;
+  /** Only the leader has these too. */
+  readonly holds: () => readonly { readonly scope: string; readonly ageMs: number }[];
 }
 
 const gauges = {
@@ -94,6 +99,12 @@ export function gaugesOf(node: Measured): Gauges {
     states: () => ({ ...noStates, ...meta()?.counts }),
     values: () => meta()?.values ?? noValues,
     alarms: () => node.health.alarms.list.map(({ kind }) => kind),
+    work: async () => (node.raft.role === "leader" ? node.requests.inspector.census.read() : []),
+    holds: () =>
+      (node.raft.role === "leader" ? node.machine.holds : []).map(({ scope, sinceMs }) => ({
+        scope,
+        ageMs: Math.max(0, node.health.clock.nowMs() - sinceMs),
+      })),
   };
 }
 
@@ -180,8 +191,59 @@ function buildGauges(registers: Registry[], source: Gauges): void {
   });
 }
 
+function buildWorkGauges(registers: Registry[], source: Gauges): void {
+  const labelNames = ["namespace", "workflow"];
+  new Gauge({
+    name: "slct_runs",
+    help: "Runs that are pending, running, waiting, paused or failed. A run that a hold keeps from workers has the status held, and not pending",
+    labelNames: [...labelNames, "status"],
+    registers,
+    async collect() {
+      const rows = await source.work();
+      this.reset();
+      for (const row of rows)
+        for (const status of [...countedStatuses, "held"] as const)
+          this.set({ ...labelsOfWork(row), status }, row[status]);
+    },
+  });
+  new Gauge({
+    name: "slct_hold_age_seconds",
+    help: "How long a hold has lasted. The hold of a namespace has an empty workflow, and that of the cluster also an empty namespace",
+    labelNames,
+    registers,
+    collect() {
+      this.reset();
+      for (const hold of source.holds()) this.set(labelsOfWork(hold), hold.ageMs / 1000);
+    },
+  });
+  const gauge = (name: string, help: string, valueOf: (row: Work) => number) =>
+    new Gauge({
+      name,
+      help,
+      labelNames,
+      registers,
+      async collect() {
+        const rows = await source.work();
+        this.reset();
+        for (const row of rows) this.set(labelsOfWork(row), valueOf(row));
+      },
+    });
+  gauge("slct_runs_owed", "Ended runs with a failed compensation", ({ owed }) => owed);
+  gauge(
+    "slct_backlog_age_seconds",
+    "How long the oldest pending run has waited for a worker; 0 without one",
+    ({ backlogMs }) => backlogMs / 1000,
+  );
+  gauge(
+    "slct_worker_missing",
+    "1 if the oldest pending run has no active worker, or none with its version; else 0",
+    ({ unserved }) => unserved,
+  );
+}
+
 function buildMetrics(registers: Registry[], source: Gauges): Metrics {
   buildGauges(registers, source);
+  buildWorkGauges(registers, source);
   const histogram = (name: string, help: string, buckets = latencyBuckets) =>
     new Histogram({ name, help, buckets, registers });
   const counter = (name: string, help: string) => new Counter({ name, help, registers });

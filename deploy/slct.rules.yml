@@ -38,11 +38,19 @@ groups:
           summary: Node {{ $labels.instance }} has the alarm {{ $labels.kind }}.
 
       - alert: SlctAlarm
-        expr: slct_alarm{kind!~"disk_critical|state_mismatch"} == 1
+        expr: slct_alarm{kind!~"disk_critical|state_mismatch|store_failing"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} has the alarm {{ $labels.kind }}.
+
+      # All nodes use the same stores, so this is one alert for the cluster.
+      - alert: SlctStoreFailing
+        expr: max by (cluster) (slct_alarm{kind="store_failing"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: A store of cluster {{ $labels.cluster }} fails or hangs. slct status names it.
 
       - alert: SlctCertificateEnds
         expr: slct_certificate_expiry_timestamp_seconds - time() < 21 * 86400
@@ -96,8 +104,49 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is near --waits-max.
 
+      # Only the leader has the metrics about work. The range of a minute bridges an election.
+      - alert: SlctWorkerMissing
+        expr: max by (cluster, namespace, workflow) (max_over_time(slct_worker_missing[1m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: No worker can take runs of {{ $labels.workflow }} in namespace "{{ $labels.namespace }}". Run slct findings.
+
+      # The row "/other" stands for many workflows, so a missing worker there does not explain its backlog.
+      - alert: SlctBacklogOld
+        expr: |
+          max by (cluster, namespace, workflow) (last_over_time(slct_backlog_age_seconds[1m])) > 300
+            unless max by (cluster, namespace, workflow) (max_over_time(slct_worker_missing{workflow!="/other"}[1m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Runs of {{ $labels.workflow }} in namespace "{{ $labels.namespace }}" wait over five minutes for a worker. Run slct queues.
+
+      - alert: SlctRunsPaused
+        expr: max by (cluster, namespace, workflow) (last_over_time(slct_runs{status="paused"}[1m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Runs of {{ $labels.workflow }} in namespace "{{ $labels.namespace }}" are paused. Run slct run ls --status paused.
+
+      - alert: SlctCompensationOwed
+        expr: max by (cluster, namespace, workflow) (last_over_time(slct_runs_owed[1m])) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: A compensation of {{ $labels.workflow }} in namespace "{{ $labels.namespace }}" has failed. Run slct run ls --status owed.
+
+      - alert: SlctHoldLong
+        expr: max by (cluster, namespace, workflow) (last_over_time(slct_hold_age_seconds[1m])) > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: A hold in cluster {{ $labels.cluster }} has lasted for over an hour. slct status lists it, and slct release ends it.
+
+      # This covers states whose ID has no type.
       - alert: SlctStatesPaused
-        expr: max by (cluster) (slct_states{status="paused"} - min_over_time(slct_states{status="paused"}[1h])) > 0
+        expr: |
+          max by (cluster) (slct_states{status="paused"} - min_over_time(slct_states{status="paused"}[1h])) > 0
+            unless max by (cluster) (last_over_time(slct_runs{status="paused"}[1m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

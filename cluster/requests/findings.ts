@@ -215,7 +215,7 @@ export class Findings {
 }
 
 /** The active workers of each type. */
-function byType(workers: readonly WorkerOut[]): Map<string, WorkerOut[]> {
+export function byType(workers: readonly WorkerOut[]): Map<string, WorkerOut[]> {
   const found = new Map<string, WorkerOut[]>();
   for (const worker of workers.filter(({ Active }) => Active))
     for (const { Type } of worker.Types) if (found.get(Type)?.push(worker) === undefined) found.set(Type, [worker]);

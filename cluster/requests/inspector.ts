@@ -8,6 +8,7 @@ import { nameOf } from "../../select/states/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import type { TakeLimitsOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { traitOut } from "../../protocol/limits.js";
+import type { WorkerOut } from "../../protocol/runs.js";
 import { placesMax } from "../../runs/views/waiting.js";
 import { existing } from "../inspect/partners.js";
 import { claimRows, rowsAhead } from "../inspect/takes.js";
@@ -25,6 +26,7 @@ import { plainRequest } from "../../select/types.js";
 import type { Meta, State } from "../../select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";
+import { Census } from "./census.js";
 import { Findings } from "./findings.js";
 import { unpacked } from "./journal-packing.js";
 import { limitNames } from "./limit-names.js";
@@ -44,6 +46,7 @@ const reuseMsMax = 60_000;
 const keptMax = 32;
 
 export class Inspector {
+  readonly census: Census;
   readonly #traffic: Traffic;
   readonly #workers: Workers;
   readonly #roster: Roster;
@@ -59,6 +62,9 @@ export class Inspector {
     this.#traffic = new Traffic(time.wallMs());
     this.#workers = new Workers(time.wallMs(), pollMsMax);
     this.#roster = new Roster(store, this.#workers);
+    const newReader = () => new Reader(unpacked(store), this.#traffic);
+    const workers = () => this.#allWorkers(newReader(), "");
+    this.census = new Census({ store, time, newReader, workers, nowMs: () => this.#nowMs() });
   }
 
   /** Remembers what no record keeps. */
@@ -156,10 +162,16 @@ export class Inspector {
     return Math.max(this.#time.wallMs(), (this.#store.get(keys.meta) as Meta | undefined)?.nowMs ?? 0);
   }
 
+  /** Undefined if the workers are not all known. */
+  async #allWorkers(reader: Reader, prefix: string): Promise<WorkerOut[] | undefined> {
+    const nowMs = this.#nowMs();
+    return this.#workers.isComplete(nowMs) ? this.#roster.list({ reader, prefix, nowMs }) : undefined;
+  }
+
   async #findings(pacer: Pacer, { name: prefix, cursor, limit, olderMs }: Question): Promise<FindingsOut> {
     const { reader } = pacer;
     const nowMs = this.#nowMs();
-    const workers = this.#workers.isComplete(nowMs) ? await this.#roster.list({ reader, prefix, nowMs }) : undefined;
+    const workers = await this.#allWorkers(reader, prefix);
     const page = await new Findings(this.#store, pacer, { prefix, cursor, limit, olderMs, nowMs, workers }).page();
     return { ...page, KnownSince: Math.floor(this.#traffic.chans.sinceMs), Complete: reader.isComplete };
   }

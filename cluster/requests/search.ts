@@ -15,7 +15,7 @@ import {
   writeChanges,
   type Summary,
 } from "../../select/rows.js";
-import { scopesOf } from "../../protocol/frozen/names.js";
+import { owedLabel, scopesOf } from "../../protocol/frozen/names.js";
 import { statuses, type Chan, type State, type Status } from "../../select/types.js";
 import type { StateFilter, StateQuery, Tally } from "../node.js";
 import type { Rows, Store } from "../storage.js";
@@ -135,39 +135,58 @@ export function countStates(store: Readable, filter: StateFilter, nowMs: number)
   });
 }
 
-/** The states of one type that wait for a worker or have one. */
-export interface TypeCount {
+/** The states of one type, by their status. */
+export interface TypeCount extends Readonly<Record<Exclude<Status, "done">, number>> {
   /** The type with its slash. */
   readonly scope: string;
-  readonly pending: number;
-  readonly running: number;
+  /** The ended runs with a failed compensation. */
+  readonly owed: number;
   /** The pending state whose last change is the oldest. */
   readonly oldest: string | undefined;
 }
 
+interface TypePage {
+  readonly types: readonly TypeCount[];
+  readonly cursor: string | undefined;
+}
+
+/** As {@link countAllTypes}, for the types that have pending or running states. */
+export function countTypes(store: Readable, query: Pick<StateQuery, "prefix" | "cursor">): Promise<TypePage> {
+  return countAllTypes(store, { ...query, limit: typeRowsMax }, ["pending", "running"]);
+}
+
 /**
- * A page of the types that have pending or running states. The cost does not depend on the number of states.
- * A prefix that is longer than a type stands for that type.
+ * A page of the types that have states with one of these statuses. The cost does not depend on the number of states.
+ * A prefix that is longer than a type stands for that type. `limit` is the number of counts that are read.
  */
-export function countTypes(
+export function countAllTypes(
   store: Readable,
-  query: Pick<StateQuery, "prefix" | "cursor">,
-): Promise<{ readonly types: readonly TypeCount[]; readonly cursor: string | undefined }> {
-  const range = { prefix: query.prefix.replace(/\/.*/s, "/"), limit: typeRowsMax };
+  { prefix, cursor, limit }: Pick<StateQuery, "prefix" | "cursor" | "limit">,
+  wanted: readonly Status[] = statuses,
+): Promise<TypePage> {
+  const range = { prefix: prefix.replace(/\/.*/s, "/"), limit };
   return withRows(store, async (rows) => {
-    const after = query.cursor && `${query.cursor}\u0001`;
-    const found = await rows.keys({ ...rangeOf(rowKeys.counts, range, after), limit: typeRowsMax });
+    const found = await rows.keys({ ...rangeOf(rowKeys.counts, range, cursor && `${cursor}\u0001`), limit });
     const scopes = [...new Set(found.map((key) => key.slice(rowKeys.counts.length, key.lastIndexOf("\0"))))];
     const types: TypeCount[] = [];
     for (const scope of scopes.filter((one) => one.endsWith("/"))) {
-      const count = (status: Status) => readCount(rows, rowKeys.count(anyLabel, scope, status));
+      const count = (status: Status, label = anyLabel) => readCount(rows, rowKeys.count(label, scope, status));
+      if (!wanted.some((status) => count(status) > 0)) continue;
       const pending = count("pending");
-      const running = count("running");
       const gte = rowKeys.byTime(anyLabel, scope, "pending");
       const [first] = pending > 0 ? await rows.keys({ gte, lt: successor(gte), reverse: false, limit: 1 }) : [];
-      if (pending + running > 0) types.push({ scope, pending, running, oldest: first?.slice(gte.length + timeLength) });
+      types.push({
+        scope,
+        pending,
+        running: count("running"),
+        waiting: count("waiting"),
+        paused: count("paused"),
+        failed: count("failed"),
+        owed: count("failed", owedLabel) + count("done", owedLabel),
+        oldest: first?.slice(gte.length + timeLength),
+      });
     }
-    return { types, cursor: found.length < typeRowsMax ? undefined : scopes.at(-1) };
+    return { types, cursor: found.length < limit ? undefined : scopes.at(-1) };
   });
 }
 

@@ -15,6 +15,7 @@ import type { Values } from "../node/options.js";
 import { openLog } from "../node/process.js";
 import { closeServer } from "../node/shutdown.js";
 import { idleSignals, onSignal } from "../node/signals.js";
+import { measureProcess } from "../node/process-metrics.js";
 import { checkOpener } from "./token-check.js";
 import { createHostServer } from "./server.js";
 import { HostThread } from "./thread.js";
@@ -38,6 +39,7 @@ export async function runHost(config: HostConfig): Promise<void> {
   const id = `host-${randomBytes(4).toString("hex")}`;
   const logger = openLog("info", { hostId: id }, config.logFormat);
   const registry = new Registry();
+  measureProcess(registry);
   const thread = new HostThread({
     id,
     logger,

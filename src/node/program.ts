@@ -23,6 +23,7 @@ import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
 import { withMountChecks, type Guarded } from "./mounted-folders.js";
 import { openLog, stopOn, type LogListener } from "./process.js";
+import { measureProcess } from "./process-metrics.js";
 import { idleSignals, onSignal } from "./signals.js";
 import { serveApi } from "./serve-api.js";
 import { parseSettings } from "./settings-file.js";
@@ -80,6 +81,7 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
   const credentials = new Credentials(config.api, logger);
   const { tokens } = credentials;
   measureCertificate(registry, credentials);
+  measureProcess(registry);
   const removal = new AbortController();
   const hooks: NodeHooks = {
     version,

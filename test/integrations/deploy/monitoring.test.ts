@@ -3,8 +3,11 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
+import { otherWorkflows, workflowsMax } from "../../../cluster/inspect/work.js";
+import { createClient } from "../../../sdk/client.js";
+import { Failure, worker, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { errorCodes } from "../../../protocol/errors.js";
-import { ProcessCluster } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { deployFile, run, scratch, shipped } from "../../deploy/files.js";
 import { needs } from "../../needs.js";
 
@@ -58,6 +61,26 @@ const stories: readonly (readonly [name: string, series: Series, alerts: readonl
   ["many waits", { slct_waits_open: "9000x20" }, ["ManyWaits"]],
   ["a state is paused", { 'slct_states status="paused"': "2x5 3x14" }, ["StatesPaused"]],
   ["states stay paused", { 'slct_states status="paused"': "2x20" }, []],
+  [
+    "a run is paused",
+    { 'slct_states status="paused"': "2x5 3x14", 'slct_runs status="paused"': "0x5 1x14" },
+    ["RunsPaused"],
+  ],
+  ["a store fails", { 'slct_alarm kind="store_failing"': "1x20" }, ["StoreFailing"]],
+  ["a compensation has failed", { slct_runs_owed: "1x20" }, ["CompensationOwed"]],
+  ["workers are too slow", { slct_backlog_age_seconds: "0+60x20", slct_worker_missing: "0x20" }, ["BacklogOld"]],
+  ["a worker is missing", { slct_backlog_age_seconds: "0+60x20", slct_worker_missing: "1x20" }, ["WorkerMissing"]],
+  [
+    "the leader changes every four minutes while a worker is missing",
+    {
+      slct_worker_missing: "1x3 stale _x3 1x3 stale",
+      'slct_worker_missing instance="n2"': "_x4 1x3 stale _x3 1x3 stale",
+    },
+    ["WorkerMissing"],
+  ],
+  ["workers are replaced", { slct_backlog_age_seconds: "0 60 120 0x17", slct_worker_missing: "0 1 1 0x17" }, []],
+  ["a short hold", { slct_hold_age_seconds: "0+60x20" }, []],
+  ["a forgotten hold", { slct_hold_age_seconds: "3000+60x20" }, ["HoldLong"]],
   ["a receiver is down", { slct_callback_hosts_down: "1x20" }, ["CallbackHostDown"]],
   ["the thread of a host dies", { slct_host_restarts_total: "0x5 1x14" }, ["HostRestarted"]],
   ["a worker keeps losing its session", { [ended("bad_request")]: "1+1x20" }, ["HostSessionsFail"]],
@@ -113,10 +136,11 @@ test.runIf(needs("promtool"))("the queries of the dashboard are PromQL", async (
 test("a node has every metric and label value that the alerts and the dashboard name", async () => {
   const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
+  await cluster.call("/run/order%2F1", { method: "PUT" });
   for (const path of ["/healthz", "/readyz", "/metrics"]) await cluster.call(path);
   const { body } = await cluster.call<string>("/metrics");
   const all = [...rules.map(({ expr }) => expr), ...queries].join("\n");
-  const selectors = [...all.matchAll(/(slct_\w+)(\{.*?\})?/g)];
+  const selectors = [...all.matchAll(/((?:slct|process)_\w+)(\{.*?\})?/g)];
   expect(selectors.length).toBeGreaterThan(panels.length);
   for (const [, name = "", labels = ""] of selectors) {
     expect(body).toContain(`# TYPE ${name.replace(/_bucket$/, "")} `);
@@ -124,7 +148,87 @@ test("a node has every metric and label value that the alerts and the dashboard 
       for (const value of values.split("|")) {
         // A code has a series only after its first response, and Prometheus adds the cluster.
         if (label === "code") expect([...errorCodes, "stopped"]).toContain(value);
-        else if (label !== "cluster") expect(body).toMatch(new RegExp(`^${name}\\{.*${label}="${value}"`, "m"));
+        else if (label === "workflow") expect(value).toBe(otherWorkflows);
+        else if (label !== "cluster" && label !== "job")
+          expect(body).toMatch(new RegExp(`^${name}\\{.*${label}="${value}"`, "m"));
       }
   }
+});
+
+const failing = (p: RunContext, name: string) => p.step(name, () => Promise.reject(new Failure("declined")));
+const saga = (name: string, undo: (p: RunContext) => PromiseLike<unknown>) =>
+  workflow(name, { version: 1 }, async (p) => {
+    p.defer(() => undo(p));
+    await failing(p, "charge");
+  });
+const workflows = [
+  saga("declined", (p) => p.step("release", () => null)),
+  saga("owing", (p) => failing(p, "release")),
+  workflow("buggy", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
+  workflow("outdated", { version: 1 }, () => Promise.resolve(null)),
+];
+
+/** The samples of all nodes, each with the label of its node. */
+async function scrapeAll(cluster: ProcessCluster): Promise<(readonly [series: string, value: number])[]> {
+  const scrape = async (node: string) => {
+    const { body } = await cluster.call<string>("/metrics", { node });
+    return [...body.matchAll(/^(slct_\w+)(?:\{(.*)\})? (\S+)$/gm)].map(
+      ([, name, labels = "", value]) =>
+        [`${name}{job="slct",cluster="prod",instance="${node}",${labels}}`, Number(value)] as const,
+    );
+  };
+  return (await Promise.all(cluster.ids.map(scrape))).flat();
+}
+
+test.runIf(needs("promtool"))("three real nodes fire one alert for each problem, also beyond the bound", async () => {
+  const cluster = await ProcessCluster.open(3);
+  onTestFinished(() => cluster.close());
+  const client = createClient({ endpoints: cluster.ids.map((id) => cluster.member(id).api), namespace: "shop" });
+  const running = worker({ client, workflows, warn: () => undefined });
+  onTestFinished(() => running.stop());
+  const start = (id: string, body = {}) => cluster.call(`/run/${encodeURIComponent(id)}`, { method: "PUT", body });
+  for (const name of ["declined", "owing", "buggy", "lonely"]) await start(`shop:${name}/1`);
+  await start("shop:outdated/1", { CodeVersion: 2 });
+
+  const expectAlerts = async (sums: Readonly<Record<string, number>>, alerts: readonly string[]) => {
+    const samples = await waitFor("the metrics", async () => {
+      const all = await scrapeAll(cluster);
+      const sumOf = (pattern: string) =>
+        all.reduce((sum, [series, value]) => sum + (new RegExp(pattern).test(series) ? value : 0), 0);
+      return Object.entries(sums).every(([pattern, sum]) => sumOf(pattern) === sum) && all;
+    });
+    const promql_expr_test = [
+      {
+        expr: 'count by (alertname, namespace, workflow) (ALERTS{alertstate="firing", workflow!~"w.*"})',
+        eval_time: "10m",
+        exp_samples: alerts.map((labels) => ({ labels: `{${labels}}`, value: 1 })),
+      },
+    ];
+    const steady = samples.map(([series, value]) => ({ series, values: `${value}x10` }));
+    const input_series = [...steady, inputOf(["up", "1x10"])];
+    const tests = [{ interval: "1m", input_series, promql_expr_test }];
+    expect(await promtool("test", { rule_files: [deployFile("slct.rules.yml")], tests })).toContain("SUCCESS");
+    return samples.filter(([series]) => series.includes("workflow=")).length;
+  };
+  const alert = (name: string, of: string) => `alertname="Slct${name}",namespace="shop",workflow="${of}"`;
+  const alerts = [
+    alert("CompensationOwed", "owing"),
+    alert("RunsPaused", "buggy"),
+    alert("WorkerMissing", "lonely"),
+    alert("WorkerMissing", "outdated"),
+  ];
+  const sums = { runs_owed: 1, "slct_runs.*paused": 1, "slct_runs.*failed": 2 };
+  await expectAlerts({ ...sums, worker_missing: 2 }, alerts);
+
+  await client.hold("shop:lonely/");
+  const held = { "slct_runs.*held": 1, 'backlog.*"lonely"': 0, worker_missing: 1 };
+  await expectAlerts({ ...sums, ...held }, alerts.toSpliced(2, 1));
+  const holds = (await scrapeAll(cluster)).filter(([series]) => series.startsWith("slct_hold"));
+  expect(holds).toEqual([[expect.stringContaining('namespace="shop",workflow="lonely"'), expect.any(Number)]]);
+  await client.release("shop:lonely/");
+
+  await Promise.all(Array.from({ length: workflowsMax + 50 }, (_, n) => start(`w${n}/1`)));
+  const further = `alertname="SlctWorkerMissing",workflow="${otherWorkflows}"`;
+  const series = await expectAlerts({ ...sums, worker_missing: workflowsMax + 52 }, [...alerts, further]);
+  expect(series).toBe(9 * (workflowsMax + 1));
 });
