@@ -1,9 +1,12 @@
 """The calls that repair one run, or change all that pass a filter, without their I/O."""
 
+import inspect
 import logging
+import re
+import time
 import uuid
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal
 
@@ -18,6 +21,22 @@ log = logging.getLogger("slct")
 
 # One request changes at most this many runs, because each takes a write of its own.
 CHANGED_MAX = 100
+# With a rate, one request changes the runs of this many seconds, and at least one.
+BURST = 0.2
+
+_RATE = re.compile(r"\s*([1-9][0-9]*)\s*/\s*([0-9]+(?:\.[0-9]+)?)?\s*([a-z]+)\s*")
+_UNITS = {
+    name: seconds
+    for names, seconds in {
+        "ms": 0.001,
+        "s sec second": 1,
+        "m min minute": 60,
+        "h hour": 3600,
+        "d day": 86400,
+        "w week": 7 * 86400,
+    }.items()
+    for name in names.split()
+}
 
 
 def retry(
@@ -210,12 +229,21 @@ def change_runs(
     dry_run: bool = False,
     if_plan: str | None = None,
     request_id: str | None = None,
+    rate: str | None = None,
+    on_progress: Callable[[ChangedRuns], object] | None = None,
+    cursor: str | None = None,
 ) -> Call[ChangedRuns]:
     """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
 
     `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. For `retry` and
-    `resume`, `accept` names the steps and child workflows that may be set aside. The call is not atomic. If it is
-    interrupted, repeat it with the same `request_id`, and each run is changed once.
+    `resume`, `accept` names the steps and child workflows that may be set aside.
+
+    `rate` changes at most this many runs in a time, such as `50/s` or `100/15m`, spread evenly. `on_progress` is a
+    plain function, which gets each page of at most 100 runs.
+
+    The call is not atomic. If it is interrupted, repeat it within a day with the same `request_id`, and each run is
+    changed once. Add the last `cursor` of `on_progress`, and it skips the finished pages, and still leaves out the runs
+    that were started since.
 
     With the `plan` of a dry run as `if_plan`, a retry or a resume raises `plan_changed` before its first change if it
     would reach another run, or do something else to one. A plan names at most 10,000 runs.
@@ -224,6 +252,11 @@ def change_runs(
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
     if labels is not None and not labels:
         raise SlctError("bad_request", "labels is empty, so it would match every run. Leave it out if you mean that")
+    if cursor is not None and request_id is None:
+        raise SlctError("bad_request", "cursor needs the request_id of the interrupted call, or runs may change twice")
+    if inspect.iscoroutinefunction(on_progress):
+        raise TypeError("on_progress must be a plain function, because nothing awaits it")
+    per_run = _seconds_per_run(rate)
     sending = Sending(namespace, type)
     signal = pack(data, "data", f"The signal {inbox}")
     body = given(
@@ -238,23 +271,39 @@ def change_runs(
         From=from_,
         Reason=namespace.codecs.encode_text(reason) if verb == "terminate" else reason,
         IfPlan=if_plan,
-        Limit=CHANGED_MAX,
     )
     body |= _flags(Now=now, DropSignals=drop_signals) | _accepted(accept)
     same_id = once(uuid.uuid4().hex if request_id is None else request_id)
 
-    def pages(is_dry_run: bool) -> Call[list[Any]]:
+    def pages(is_dry_run: bool, report: Callable[[ChangedRuns], object] | None = None) -> Call[list[Any]]:
         found: list[Any] = []
+        pace, due = 0 if is_dry_run else per_run, time.monotonic()
+        limit = min(CHANGED_MAX, max(1, int(BURST / pace))) if pace else CHANGED_MAX
         while not found or found[-1]["Cursor"]:
-            page = given(DryRun=is_dry_run, Cursor=found[-1]["Cursor"] if found else None)
-            response = yield from sending.send(Request("POST", f"/run/{verb}", body=body | page, headers=same_id))
-            found.append(response.body)
+            page = given(DryRun=is_dry_run, Cursor=found[-1]["Cursor"] if found else cursor, Limit=limit)
+            # Time that an outage has cost is not made up for.
+            now = time.monotonic()
+            request = Request("POST", f"/run/{verb}", body=body | page, headers=same_id, delay=max(0, due - now))
+            found.append((yield from sending.send(request)).body)
+            due = max(due, now) + len(found[-1]["Changed"]) * pace
+            if report is not None:
+                report(_joined(found[-1:], namespace))
         return found
 
     # A node compares only one page with the plan, so all pages are compared before the first one is changed.
     if if_plan is not None and not dry_run:
         yield from pages(True)
-    return _joined((yield from pages(dry_run)), namespace)
+    return _joined((yield from pages(dry_run, on_progress)), namespace)
+
+
+def _seconds_per_run(rate: str | None) -> float:
+    if rate is None:
+        return 0
+    match = _RATE.fullmatch(rate) if isinstance(rate, str) else None
+    period = float(match[2] or 1) * _UNITS.get(match[3], _UNITS.get(match[3].removesuffix("s"), 0)) if match else 0
+    if not match or period == 0:
+        raise SlctError("bad_request", f'not a rate, such as "50/s" or "100/15m": {rate!r}')
+    return period / int(match[1])
 
 
 def _joined(pages: Sequence[Any], namespace: Namespace) -> ChangedRuns:
@@ -269,4 +318,5 @@ def _joined(pages: Sequence[Any], namespace: Namespace) -> ChangedRuns:
         totals=[replace(total, count=count) for total, count in counts.items()],
         complete=all(page.get("Complete", True) for page in pages),
         plan="".join(page["Plan"] for page in pages) if "Plan" in pages[0] else None,
+        cursor=pages[-1]["Cursor"],
     )

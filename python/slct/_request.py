@@ -35,6 +35,8 @@ class Request:
     retry_for: float | None = None
     # No attempt lasts beyond this many seconds. A change has no such limit, because its caller must learn the outcome.
     limit: float = math.inf
+    # It is sent after this many seconds.
+    delay: float = 0
     # It does not queue for a connection, because a lease depends on it.
     is_urgent: bool = False
     # An upload sends these bytes in place of `body`.

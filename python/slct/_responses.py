@@ -191,7 +191,8 @@ class ChangedRuns:
     """The IDs of the runs that `change_runs` has changed or would change, and the errors of those that refused.
 
     For a retry or a resume, `totals` counts the work of all runs, and may lack some if `complete` is false. Their dry
-    run has a `plan`, which `change_runs` takes as `if_plan`.
+    run has a `plan`, which `change_runs` takes as `if_plan`. In `on_progress`, `cursor` is the position behind that
+    page, and None for the last one.
     """
 
     dry_run: bool
@@ -200,6 +201,7 @@ class ChangedRuns:
     totals: Sequence[Total] = ()
     complete: bool = True
     plan: str | None = None
+    cursor: str | None = None
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
 """Requests, variables, repairs and changes by filter, on real nodes."""
 
 import asyncio
+import time
 from dataclasses import dataclass
 
 import pytest
@@ -100,3 +101,27 @@ def test_a_filter_tells_each_run_once_over_several_pages(client, name, monkeypat
             client.change_runs("terminate", **wrong)
     assert client.change_runs("terminate", type=name, version=99).changed == []
     assert len(client.change_runs("terminate", type=name).changed) == 4
+
+
+def test_a_filter_keeps_its_rate_and_continues_at_its_cursor(client, name):
+    runs = [client.start(name, id=f"{n}") for n in range(8)]
+    pages = []
+
+    def interrupt(page):
+        pages.append(page)
+        if len(pages) == 3:
+            raise KeyboardInterrupt
+
+    began = time.monotonic()
+    with pytest.raises(KeyboardInterrupt):
+        client.change_runs("tell", type=name, inbox="stop", request_id=name, rate="600/min", on_progress=interrupt)
+    assert time.monotonic() - began >= 0.4
+    assert [len(page.changed) for page in pages] == [2, 2, 2]
+    runs.append(client.start(name, id="newer"))
+    rest = client.change_runs("tell", type=name, inbox="stop", request_id=name, cursor=pages[1].cursor)
+    assert rest.changed == [run.id for run in runs[4:8]]
+    assert [sum(one.status == "unread" for one in run.timeline()) for run in runs] == [1] * 8 + [0]
+    for wrong in ({"rate": "50"}, {"rate": "0/s"}, {"rate": "5/M"}, {"rate": "5/0s"}, {"cursor": pages[1].cursor}):
+        with raises(slct.SlctError, "bad_request"):
+            client.change_runs("terminate", type=name, **wrong)
+    client.change_runs("terminate", type=name)

@@ -3,7 +3,7 @@
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
-import { isEnd } from "../views/summary.js";
+import { defaultStatus, isEnd } from "../views/summary.js";
 import { hasUnlisted, summed } from "../views/totals.js";
 import { isRepeated, requestIdFor } from "./change.js";
 import { cancel, terminate } from "./end.js";
@@ -144,15 +144,6 @@ function findIds(service: StateApi, query: RunQuery): Promise<{ runs: Found[]; c
     const { runs, cursor } = await findRuns(own, query);
     return { runs: runs.map(({ state: { ID, CreatedAt }, status }) => ({ ID, CreatedAt, status })), cursor };
   });
-}
-
-/**
- * Without a status, an action looks at all open runs. A retry with `Now` needs that, because the step in backoff may be
- * in a child, which the status does not show.
- */
-function defaultStatus(action: Action, { Now }: Selection): RunStatusFilter | undefined {
-  if (action === "resume") return "paused";
-  return action === "retry" && !Now ? "failed" : undefined;
 }
 
 function checkSelection(service: StateApi, action: Action, { Type, Prefix, Status, Now, From }: Selection): void {

@@ -13,7 +13,15 @@ import { shortError } from "../format/shorten.js";
 import { traceIn } from "../format/trace.js";
 import { markLabel, withoutMark } from "../../protocol/labels.js";
 import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/run.js";
-import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
+import type {
+  Action,
+  ErrorOut,
+  RunOut,
+  RunStatus,
+  RunStatusFilter,
+  RunSummaryOut,
+  WorkerOut,
+} from "../../protocol/runs.js";
 import { terminatingReason } from "../format/pauses.js";
 
 /** A state that is a run. */
@@ -74,6 +82,15 @@ export function statusOf({ Status, Labels }: Pick<StateOut, "Status" | "Labels">
 export function endOf({ result, failed, end }: DoneData): RunStatus {
   if (!("error" in result)) return "completed";
   return end ?? (!failed && result.error.code === "cancelled" ? "cancelled" : "failed");
+}
+
+/**
+ * Without a status, an action by filter looks at all open runs. A retry with `Now` needs that, because the step in
+ * backoff may be in a child, which the status does not show.
+ */
+export function defaultStatus(action: Action, { Now }: { readonly Now?: boolean | undefined }): RunStatusFilter {
+  if (action === "resume") return "paused";
+  return action === "retry" && !Now ? "failed" : "open";
 }
 
 export function isEnd(status: RunStatus): boolean {

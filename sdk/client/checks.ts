@@ -46,6 +46,7 @@ export const transportKinds: KindsOf<TransportOptions> = {
   fetch: callable,
   batch: flag,
   token: anyText,
+  tokenFile: text,
   namespace: text,
   headers: texts,
   retry: group(patience),
@@ -163,7 +164,16 @@ const fork: KindsOf<ForkOptions> = {
   requestId: text,
   ...call,
 };
-const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, name: text, value: anything, headers: texts, ...retry };
+const change: KindsOf<ChangeRunsOptions> = {
+  dryRun: flag,
+  rate: text,
+  cursor: text,
+  onProgress: callable,
+  name: text,
+  value: anything,
+  headers: texts,
+  ...retry,
+};
 const deletion = { lock: anyText, force: flag, ifVersion: whole, idempotent: flag, requestId: text, ...call };
 
 interface Check {

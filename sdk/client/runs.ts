@@ -1,6 +1,9 @@
 /**
  * Calls that show and manage runs. docs/api/runs.md describes their responses.
  */
+import { ambiguityOfRate } from "../../protocol/duration.js";
+import { present } from "../../protocol/frozen/present.js";
+import { parseBound } from "../../protocol/limits.js";
 import { plainView } from "../../protocol/forms.js";
 import type {
   QueuesOut,
@@ -16,8 +19,9 @@ import type { Duration } from "../values/duration.js";
 import { summed } from "../../runs/views/totals.js";
 import type { Codecs } from "../values/codec.js";
 import { decodeValues, encodeText } from "../values/encoded-values.js";
-import { ignoring } from "../values/errors.js";
+import { ignoring, SlctError } from "../values/errors.js";
 import type { Access } from "./access.js";
+import { sleep } from "./clock.js";
 import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
@@ -99,6 +103,12 @@ export interface RunFilter {
 export interface ChangeRunsOptions extends Omit<RetryRunOptions, "force"> {
   /** Only tells which runs would be changed. */
   readonly dryRun?: boolean;
+  /** Changes at most this many runs in a time, such as `50/s` or `100/15m`, spread evenly. Default: no limit. */
+  readonly rate?: string;
+  /** Is called and awaited after each page of at most 100 runs. The `Cursor` of the last page is null. */
+  readonly onProgress?: (page: RunsChangedOut) => unknown;
+  /** Continues an interrupted call behind the page with this `Cursor`. It needs the `requestId` of that call. */
+  readonly cursor?: string;
   /** For `tell`: the name of the signal. */
   readonly name?: string;
   /** For `tell`: the value of the signal. */
@@ -109,6 +119,8 @@ export interface ChangeRunsOptions extends Omit<RetryRunOptions, "force"> {
 
 /** One request of `changeRuns` changes at most this many runs, because each takes a write of its own. */
 const changedMax = pageMax / 10;
+/** With a rate, one request changes the runs of this time, and at least one. */
+const burstMs = 200;
 
 export type RunCalls = ReturnType<typeof runCalls>;
 
@@ -259,7 +271,9 @@ function changes(access: Access) {
 
     /**
      * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
-     * If it is interrupted, repeat it with the same `requestId`: it changes each run once.
+     * If it is interrupted, repeat it with the same `requestId`: it changes each run once, if it is repeated within a
+     * day. Add the last `Cursor` of `onProgress` as `cursor`, and it skips the finished pages, and still leaves out the
+     * runs that were started since.
      * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
      *   empty; `plan_changed`
      * @remarks
@@ -322,7 +336,13 @@ async function changeAll(
 ): Promise<RunsChangedOut> {
   const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
   const { dryRun = false, reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
-  const { name: inbox = "", value = null, headers = {}, ...options } = others;
+  const { name: inbox = "", value = null, headers = {}, rate, onProgress, cursor, ...options } = others;
+  if (cursor !== undefined && options.requestId === undefined)
+    throw new SlctError(
+      "bad_request",
+      "A cursor needs the request ID of the interrupted change, or runs could be changed twice",
+    );
+  const runMs = msPerRun(rate);
   const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
   const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
@@ -333,7 +353,8 @@ async function changeAll(
   const IfPlan = planIn(given);
   const Reason = isHere ? reason : await encodeText(access.codecs[0], reason);
   const ask = ({ cursor: Cursor }: Page, DryRun: boolean) => {
-    const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit: changedMax };
+    const Limit = DryRun ? changedMax : Math.min(changedMax, Math.max(1, Math.floor(burstMs / runMs)));
+    const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit };
     const body = { ...selection, Reason, From, Now, DropSignals, Accept: acceptedOf(given), IfPlan };
     if (isHere) return encodedRuns(access, { ...options, requestId }).changeAll(action, { ...body, signal });
     // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here.
@@ -341,14 +362,32 @@ async function changeAll(
     const content = { body: { ...(ofSignal ? { ...selection, ...ofSignal } : body), ...names }, isLong: true };
     return sendToRun<RunsChangedOut>(access, ["POST", `/run/${action}`], { ...options, requestId }, content);
   };
-  const askAll = async (isDryRun: boolean) => {
+  const askAll = async (isDryRun: boolean, report?: typeof onProgress) => {
+    const { clock } = access;
     const all: RunsChangedOut[] = [];
-    for await (const page of pages((one) => ask(one, isDryRun), {})) all.push(page);
+    let beganMs = clock.now();
+    for await (const page of pages((one) => ask(one, isDryRun), present({ cursor }))) {
+      all.push(page);
+      await report?.(page);
+      // Time that an outage has cost is not made up for.
+      const restMs = beganMs + page.Changed.length * runMs - clock.now();
+      if (!isDryRun && page.Cursor && restMs > 0) await sleep(clock, restMs, options.signal);
+      beganMs = clock.now();
+    }
     return all;
   };
   // A node compares only one page with the plan, so all pages are compared before the first one is changed.
   if (IfPlan !== undefined && !dryRun) await askAll(true);
-  return joined(await askAll(dryRun), dryRun);
+  return joined(await askAll(dryRun, onProgress), dryRun);
+}
+
+/** @throws SlctError `bad_request` */
+function msPerRun(rate: string | undefined): number {
+  if (rate === undefined) return 0;
+  const { count, periodMs } = parseBound("rate", rate) ?? {};
+  const ambiguity = ambiguityOfRate(rate);
+  if (count && periodMs && ambiguity === undefined) return periodMs / count;
+  throw new SlctError("bad_request", ambiguity ?? `not a rate, such as "50/s" or "100/15m": ${JSON.stringify(rate)}`);
 }
 
 function joined(all: readonly RunsChangedOut[], DryRun: boolean): RunsChangedOut {

@@ -13,7 +13,15 @@ import { eachOf } from "../many.js";
 import { resumeText, retryText } from "../runs/repair-text.js";
 import { readTree } from "../runs/tree.js";
 import { act, type Shell } from "../shell.js";
-import { addFilterOptions, changeAll, hasFilter, report, verbs, type FilterOptions } from "./run-filter.js";
+import {
+  addFilterOptions,
+  changeAll,
+  checkWithoutFilter,
+  hasFilter,
+  report,
+  verbs,
+  type FilterOptions,
+} from "./run-filter.js";
 import { acceptOption, dropSignalsOption, forceOption, ifPlanOption, showRepair } from "./run-repairs.js";
 
 interface Options extends FilterOptions {
@@ -73,6 +81,7 @@ function addChange(parent: Command, action: Action): void {
         );
       if (ids.length === 0) return changeAll(shell, action, options, detailsOf(shell, options));
       if (hasFilter(options)) throw new UsageError("give IDs or a filter, not both");
+      checkWithoutFilter(options);
       const change = options.dryRun ? previewOne : changeOne;
       return eachOf(shell, ids, (id) => change(shell, action, id, options));
     }),
@@ -81,19 +90,20 @@ function addChange(parent: Command, action: Action): void {
 
 function detailsOf(
   { signal }: Shell,
-  { reason, from, now, dropSignals, force, accept, ifPlan }: Options,
+  { reason, from, now, dropSignals, force, accept, ifPlan, requestId }: Options,
 ): RetryRunOptions {
-  return present({ signal, reason, from, now, dropSignals, force, accept, ifPlan });
+  return present({ signal, reason, from, now, dropSignals, force, accept, ifPlan, requestId });
 }
 
 /** @returns false if the run has the wrong status for the action */
 async function apply(shell: Shell, action: Action, id: string, options: Options): Promise<boolean> {
   const { client, signal } = shell;
+  const once = present({ signal, requestId: options.requestId });
   switch (action) {
     case "cancel":
-      return client.run(id).cancel(options.reason, { signal });
+      return client.run(id).cancel(options.reason, once);
     case "terminate":
-      return client.run(id).terminate(options.reason, { signal });
+      return client.run(id).terminate(options.reason, once);
     case "retry":
       return client.run(id).retry(detailsOf(shell, options));
     case "resume":

@@ -5,16 +5,19 @@ import { Option, type Command, type OptionValues } from "@commander-js/extra-typ
 import { present } from "../../../protocol/frozen/present.js";
 import { countText } from "../../../runs/views/phrase.js";
 import { planLength, plannedMax } from "../../../runs/format/repair.js";
+import { defaultStatus } from "../../../runs/views/summary.js";
 import { statusFilters, type RunsChangedOut, type RunStatusFilter } from "../../../protocol/runs.js";
-import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
-import { isSlctError } from "../../../sdk/values/errors.js";
+import { randomHex } from "../../../sdk/client/request.js";
+import type { ChangeRunsOptions, RunFilter } from "../../../sdk/client/runs.js";
 import { key, pairs } from "../arguments.js";
-import { noteOf } from "../errors.js";
+import { noteOf, UsageError } from "../errors.js";
 import { refuseUnclearFilters } from "../filter-flags.js";
 import { confirm } from "../input.js";
-import type { OnEffect } from "../repeatable.js";
+import { requestIdOption } from "../repeatable.js";
+import { Progress } from "../runs/progress.js";
 import { totalsText } from "../runs/repair-text.js";
 import type { Shell } from "../shell.js";
+import { option } from "../suggestions.js";
 import { offerPlan } from "./run-repairs.js";
 
 export interface FilterOptions {
@@ -25,6 +28,9 @@ export interface FilterOptions {
   readonly label?: Readonly<Record<string, string>>;
   readonly dryRun?: true;
   readonly yes?: true;
+  readonly rate?: string;
+  readonly requestId?: string;
+  readonly cursor?: string;
 }
 
 /** For each verb, its word in sentences and its field in JSON. */
@@ -52,11 +58,23 @@ export function addFilterOptions<Args extends unknown[], Options extends OptionV
   command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
   command.option("--dry-run", "change nothing, and print what would happen");
   command.option("-y, --yes", "do not ask for confirmation before a filter is applied");
+  command.option("--rate <rate>", "with a filter: change at most this many runs in a time, such as 50/s", key);
+  command.addOption(requestIdOption());
+  command.option("--cursor <text>", "with --request-id: continue an interrupted filter where it has stopped", key);
   refuseUnclearFilters(command);
 }
 
 export function hasFilter({ type, prefix, status, codeVersion, label }: FilterOptions): boolean {
   return (type ?? prefix ?? status ?? codeVersion ?? label) !== undefined;
+}
+
+/** @throws UsageError if a command for IDs has an option that needs a filter */
+export function checkWithoutFilter({ rate, cursor }: FilterOptions): void {
+  if ((rate ?? cursor) !== undefined)
+    throw new UsageError(
+      `--${rate === undefined ? "cursor" : "rate"} needs a filter`,
+      "Give --type or --prefix in place of IDs.",
+    );
 }
 
 export function report({ out }: Shell, verb: Verb, id: string, isDryRun: boolean): Promise<void> {
@@ -66,16 +84,18 @@ export function report({ out }: Shell, verb: Verb, id: string, isDryRun: boolean
 }
 
 interface Change extends ChangeRunsOptions {
-  readonly onEffect?: OnEffect;
-  /** A line of advice if some runs refuse the change. */
+  /** The beginning of a line of advice if some runs refuse the change. The flag with the request ID follows. */
   readonly afterRefusals?: string;
 }
 
 /** @returns the exit code */
 export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions, change: Change): Promise<number> {
   const { client, invocation, out } = shell;
-  const { type, prefix, status, codeVersion, label: labels, dryRun = false, yes } = options;
-  const { onEffect, afterRefusals, ...given } = change;
+  const { type, prefix, status, codeVersion, label: labels, dryRun = false, yes, rate, cursor } = options;
+  const { requestId = randomHex(8) } = options;
+  const { afterRefusals, ...given } = change;
+  if (cursor !== undefined && options.requestId === undefined)
+    throw new UsageError("--cursor needs --request-id", "Give both, as the interrupted command has printed them.");
   const filter = present({
     type: type || undefined,
     prefix: prefix || undefined,
@@ -84,7 +104,7 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
     labels,
   });
   // A page of changes can take longer than other requests.
-  const details = { ...given, ...(await shell.patient()) };
+  const details = { ...given, ...present({ rate, cursor, requestId }), ...(await shell.patient()) };
   const { done } = verbs[verb];
   let { ifPlan } = given;
   if (!dryRun && !yes && invocation.stdin.isTTY) {
@@ -95,19 +115,33 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
     // More runs than a plan can name are confirmed only by their totals.
     if (length <= plannedMax) ifPlan = seen.Plan;
   }
-  const changed = await client.changeRuns(verb, filter, { ...details, ifPlan, dryRun }).catch((error: unknown) => {
-    // Only a wrong filter is always refused before the first change.
-    if (!dryRun && !isSlctError(error, "bad_request")) onEffect?.();
-    throw error;
-  });
+  const count = () => countReached(shell, verb, filter, given);
+  const needsIdFirst = options.requestId === undefined && verb !== "cancel" && verb !== "terminate";
+  const progress = new Progress(out, { done, requestId, needsIdFirst, cursor, isDryRun: dryRun, count });
+  const onProgress = async (page: RunsChangedOut) => {
+    progress.note(page);
+    if (page.Plan === undefined) for (const id of page.Changed) await report(shell, verb, id, dryRun);
+    for (const { ID, Error } of page.Refused) out.warn(noteOf(`${ID}: ${Error.Message}`));
+  };
+  const changed = await progress.during(() =>
+    client.changeRuns(verb, filter, { ...details, ifPlan, dryRun, onProgress }),
+  );
   const { Changed, Refused } = changed;
   if (changed.Plan) await reportPlan(shell, verb, changed, changed.Plan);
-  else for (const id of Changed) await report(shell, verb, id, dryRun);
-  for (const { ID, Error } of Refused) out.warn(noteOf(`${ID}: ${Error.Message}`));
-  if (Refused.length > 0 && !dryRun && afterRefusals) out.warn(noteOf(afterRefusals));
+  if (Refused.length > 0 && !dryRun && afterRefusals)
+    out.warn(noteOf(`${afterRefusals} ${option("request-id", requestId)}`));
   if (out.format === "table")
     await out.write(`${countText(Changed.length, "run")} ${dryRun ? "would be " : ""}${done}.\n`);
   return Refused.length > 0 ? 1 : 0;
+}
+
+/** How many runs the change would reach now. Undefined if the counts of the index do not tell that. */
+async function countReached({ client, signal }: Shell, verb: Verb, filter: RunFilter, { now }: Change) {
+  const { status = defaultStatus(verb, { Now: now }), codeVersion, ...names } = filter;
+  if (now || codeVersion !== undefined) return undefined;
+  const { Counts, Complete } = await client.listRuns({ ...names, counts: true, limit: 1, signal });
+  if (!Counts || !Complete) return undefined;
+  return status === "open" ? Counts.pending + Counts.running + Counts.waiting + Counts.paused : Counts[status];
 }
 
 /** The command prints a longer plan only as JSON. */

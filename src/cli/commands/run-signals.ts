@@ -13,10 +13,16 @@ import type { Invocation } from "../invocation.js";
 import { bytesOption, fileOption, runValueOf, type ValueFlags } from "../run-value.js";
 import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
-import { addFilterOptions, changeAll, hasFilter, report, type FilterOptions } from "./run-filter.js";
+import {
+  addFilterOptions,
+  changeAll,
+  checkWithoutFilter,
+  hasFilter,
+  report,
+  type FilterOptions,
+} from "./run-filter.js";
 
 interface TellOptions extends FilterOptions, ValueFlags {
-  readonly requestId?: string;
   readonly ahead?: true;
 }
 
@@ -30,8 +36,7 @@ export function addTell(parent: Command): void {
     .addOption(fileOption())
     .option("--text", "the value is text, not JSON")
     .addOption(bytesOption())
-    .option("--ahead", "if the run does not exist, the signal waits for its start during the retention time")
-    .addOption(requestIdOption());
+    .option("--ahead", "if the run does not exist, the signal waits for its start during the retention time");
   addFilterOptions(command);
   command.action(
     act((shell, first, second, third, options: TellOptions) =>
@@ -43,6 +48,7 @@ export function addTell(parent: Command): void {
 async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOptions): Promise<void> {
   const { client, out, signal, suggest } = shell;
   const { dryRun, ahead = false, requestId = randomHex(8) } = options;
+  checkWithoutFilter(options);
   if (name === undefined)
     throw new UsageError("the name of the signal is missing", `See what the run waits for: ${suggest("run why", id)}`);
   const value = await valueOf(written, options, shell.invocation);
@@ -60,15 +66,14 @@ async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOp
 }
 
 async function tellAll(shell: Shell, [name, written, extra]: Words, options: TellOptions): Promise<number> {
-  const { type, prefix, requestId = randomHex(8) } = options;
+  const { type, prefix } = options;
   const example = `For example: ${shell.suggest("run tell --type order --label customer=7 blocked true --dry-run")}`;
   if ((type ?? prefix) === undefined) throw new UsageError("a filter needs --type or --prefix", example);
   if (extra !== undefined) throw new UsageError("give an ID or a filter, not both", example);
   if (options.ahead) throw new UsageError("--ahead needs an ID, because a filter finds only runs that exist", example);
-  const flag = option("request-id", requestId);
-  const afterRefusals = `To tell only the runs that lack the signal, repeat the command with ${flag}`;
-  const change = { name, value: await valueOf(written, options, shell.invocation), requestId, afterRefusals };
-  return repeatable(flag, (onEffect) => changeAll(shell, "tell", options, { ...change, onEffect }));
+  const afterRefusals = "To tell only the runs that lack the signal, repeat the command with";
+  const value = await valueOf(written, options, shell.invocation);
+  return changeAll(shell, "tell", options, { name, value, afterRefusals });
 }
 
 export function addAsk(run: Command): void {
