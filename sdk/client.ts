@@ -283,7 +283,7 @@ export function createClient(options: ClientOptions | string): Client {
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
   const codecs = codecList(given.codec);
   const calls = { ...stateCalls(requester), ...channelCalls(requester, codecs) };
-  const tokenName = tokenNameOf(requester, Boolean(given.token));
+  const tokenName = tokenNameOf(requester, transport.hasToken);
   const store = valueStoreOver(transport, given.namespace);
   const access: Access = {
     tokenName,

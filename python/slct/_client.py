@@ -69,6 +69,7 @@ class BaseClient:
         *,
         namespace: str | None = None,
         token: str | None = None,
+        token_file: str | os.PathLike[str] | None = None,
         verify: Verify = None,
         retry_for: Duration = 30,
         interceptors: Sequence[Interceptor] = (),
@@ -82,6 +83,9 @@ class BaseClient:
             namespace: The namespace of all runs, queues and channels. The default is SLCT_NAMESPACE. An empty string
                 means no namespace.
             token: The default is SLCT_TOKEN.
+            token_file: A file with the token in its first line, in place of `token`. The client reads it again within
+                a second when it changes, so a rotation needs no restart. If it is empty or missing then, the last token
+                stays. The default is SLCT_TOKEN_FILE, which counts more than SLCT_TOKEN.
             verify: The file of a private certificate authority, or an SSLContext. By default the client trusts the
                 public authorities or SSL_CERT_FILE, and NODE_EXTRA_CA_CERTS.
             retry_for: How long a request is tried while no node serves it. A call that waits has up to 40 s more.
@@ -91,7 +95,7 @@ class BaseClient:
         """
         if seconds(retry_for) == 0:
             raise SlctError("bad_request", "retry_for must be more than 0: it includes the first attempt")
-        settings = read_settings(endpoints, namespace, token, verify, os.environ)
+        settings = read_settings(endpoints, namespace, token, verify, os.environ, token_file)
         prefix = settings.namespace and f"{settings.namespace}:"
         self._namespace = Caller(prefix, Hooks(interceptors).client, codecs=Codecs(codec))
         self._verify = verify

@@ -12,6 +12,7 @@ from typing import Any, TypeAlias
 import httpx
 
 from ._errors import SlctError
+from ._token_file import TokenFile
 
 Verify: TypeAlias = str | os.PathLike[str] | ssl.SSLContext | None
 """The file of a private certificate authority, or an `ssl.SSLContext`.
@@ -37,7 +38,7 @@ class Address:
 class Settings:
     endpoints: tuple[str, ...]
     namespace: str
-    token: str = field(repr=False)
+    token: str | TokenFile = field(repr=False)
     tls: ssl.SSLContext = field(repr=False)
     # The option or variable that has given certificate authorities.
     authority: str | None
@@ -47,7 +48,11 @@ class Settings:
     def locate(self, endpoint: str) -> Address | None:
         """Returns None if no request may be sent, because any process may have the port."""
         find = self.embedded.get(endpoint)
-        return Address(endpoint, self.token) if find is None else find()
+        return Address(endpoint, self.current_token) if find is None else find()
+
+    @property
+    def current_token(self) -> str:
+        return self.token if isinstance(self.token, str) else self.token.token
 
     def is_outdated(self, endpoint: str, status: int) -> bool:
         """Whether a response refuses the token of an earlier process, whose end this program had not yet seen."""
@@ -60,23 +65,34 @@ def read_settings(
     token: str | None,
     verify: Verify,
     env: Mapping[str, str],
+    token_file: str | os.PathLike[str] | None = None,
 ) -> Settings:
+    if token is not None and token_file is not None:
+        raise SlctError("bad_request", "Give token or token_file, not both")
     if endpoints is None:
         endpoints = env.get("SLCT_ENDPOINTS") or None
     if endpoints is None and env.get("SLCT_CONTEXT"):
-        endpoints, own_token = _context(env)
-        token = own_token if token is None else token
+        endpoints, own_file = _context(env)
+        token_file = own_file if token_file is None else token_file
     urls = _urls(LOCAL_NODE if endpoints is None else endpoints)
     namespace = env.get("SLCT_NAMESPACE", "") if namespace is None else namespace
     if not re.fullmatch(r"[A-Za-z0-9_.-]{0,40}", namespace):
         raise SlctError(
             "bad_request", f"A namespace has 1 to 40 letters, digits, dots, dashes or underscores: {namespace!r}"
         )
+    source = _token(token, token_file, env)
+    variable = next((name for name in ("NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE") if env.get(name)), None)
+    return Settings(urls, namespace, source, _tls(verify, urls, env), "verify" if verify else variable)
+
+
+def _token(token: str | None, file: str | os.PathLike[str] | None, env: Mapping[str, str]) -> str | TokenFile:
+    file = (env.get("SLCT_TOKEN_FILE") or None) if file is None else file
+    if token is None and file is not None:
+        return TokenFile(file)
     token = (env.get("SLCT_TOKEN", "") if token is None else token).strip()
     if not re.fullmatch("[!-~]*", token):
         raise SlctError("bad_request", "The token has a space, a line break or another invalid character")
-    variable = next((name for name in ("NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE") if env.get(name)), None)
-    return Settings(urls, namespace, token, _tls(verify, urls, env), "verify" if verify else variable)
+    return token
 
 
 def read_hosts(hosts: str | Sequence[str] | None, client: Settings, verify: Verify, env: Mapping[str, str]) -> Settings:
@@ -107,13 +123,12 @@ def _url(name: str) -> str:
 
 
 def _context(env: Mapping[str, str]) -> tuple[Sequence[str], str | None]:
-    """The endpoints and the token that `slct context` has stored under the name in SLCT_CONTEXT."""
+    """The endpoints and the token file that `slct context` has stored under the name in SLCT_CONTEXT."""
     name = env["SLCT_CONTEXT"]
     file = Path(env.get("XDG_CONFIG_HOME") or Path.home() / ".config", "slct", "contexts.json")
     try:
         context: dict[str, Any] = json.loads(file.read_bytes())["contexts"][name]
-        token = Path(context["tokenFile"]).read_text().partition("\n")[0] if "tokenFile" in context else None
-        return context["endpoints"], token
+        return context["endpoints"], context.get("tokenFile")
     except KeyError:
         raise SlctError("bad_request", f"{file} has no context {name}") from None
     except (OSError, ValueError) as error:

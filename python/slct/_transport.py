@@ -18,10 +18,11 @@ from urllib.parse import quote, urlencode
 import httpx
 
 from ._errors import SlctError
-from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served
+from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served, read_response
 from ._release import RELEASE, is_too_old
 from ._request import NodeResponse, Request, to_bytes
 from ._settings import Settings
+from ._token_file import TokenFile
 from ._turns import Turns
 from ._unreachable import not_running, unreachable
 
@@ -58,6 +59,8 @@ class Transport:
         self._turns: defaultdict[int, Turns] = defaultdict(lambda: Turns(REQUESTS_MAX))
 
     async def send(self, request: Request) -> NodeResponse:
+        if request.delay > 0:
+            await asyncio.sleep(request.delay)
         if request.wait or request.is_urgent:
             return await self._send(request)
         patience = min(request.retry_for or self._retry_for, request.limit)
@@ -103,6 +106,8 @@ class Transport:
             self._knows_version = not is_too_old(outcome.headers)
         if isinstance(outcome, Response) and self.settings.is_outdated(attempt.endpoint, outcome.status):
             return not_running(attempt.endpoint)
+        if isinstance(outcome, Response) and outcome.status == 401 and isinstance(self.settings.token, TokenFile):
+            return _after_refused_token(attempt.endpoint, outcome, self.settings.token)
         return outcome
 
     async def close(self) -> None:
@@ -175,6 +180,18 @@ class Transport:
         except asyncio.TimeoutError:
             return False
         return isinstance(outcome, Response) and outcome.headers.get("slct-ready") != "false"
+
+
+def _after_refused_token(endpoint: str, response: Response, file: TokenFile) -> Response | Failed:
+    """Raises the refusal, unless the file has another token now, or the nodes may still learn of this one."""
+    refusal = read_response(endpoint, response)
+    if not isinstance(refusal, SlctError) or refusal.code != "unauthorized":
+        return response
+    file.read_again()
+    error = SlctError(refusal.code, f"{refusal.message.removesuffix('.')}. {file.origin}", status=401)
+    if file.is_new:
+        return Failed(error)
+    raise error
 
 
 async def _chunks(content: bytes) -> AsyncIterator[bytes]:

@@ -20,7 +20,7 @@ SECRET = "slct_" + "s" * 40
 
 def read(endpoints=None, namespace=None, token=None, verify=None, **env):
     settings = read_settings(endpoints, namespace, token, verify, env)
-    return list(settings.endpoints), settings.namespace, settings.token
+    return list(settings.endpoints), settings.namespace, settings.current_token
 
 
 def test_arguments_count_more_than_variables(tmp_path):

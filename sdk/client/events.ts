@@ -128,7 +128,12 @@ async function* connection(
     onOpen();
     let events: EventOut[] = [];
     for await (const { event, data, id } of parts(response)) {
-      if (event === "error") throw problemError(JSON.parse(data ?? "") as ProblemOut);
+      if (event === "error") {
+        const error = problemError(JSON.parse(data ?? "") as ProblemOut);
+        // The token may have been rotated. Otherwise the next connection is refused.
+        if (error.code === "unauthorized") return;
+        throw error;
+      }
       if (data !== undefined) events.push(transport.namespace.local(JSON.parse(data) as EventOut));
       // Only heartbeats and the last event of a log index have an ID.
       if (id !== undefined) yield { index: Number(id), events };

@@ -4,6 +4,8 @@ export interface Target {
   /** The preferred endpoint is first. */
   readonly endpoints: readonly string[];
   readonly headers: Readonly<Record<string, string>>;
+  /** The file that has the token of `headers`, and may have a newer one. */
+  readonly tokenFile?: string | undefined;
   /** The proxy of the environment must not be used. */
   readonly isDirect: boolean;
   /** The node does not run, so nothing may be sent. */

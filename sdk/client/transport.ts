@@ -23,6 +23,7 @@ import { directFetch } from "./node-http.js";
 import { NodeVersion } from "./node-version.js";
 import { release } from "../../protocol/release.js";
 import type { Address, Target } from "./target.js";
+import { TokenFile } from "./token-file.js";
 import type * as web from "../values/web.js";
 
 /** When a client tries again, and when it gives up. */
@@ -59,6 +60,14 @@ export interface TransportOptions {
   readonly batch?: boolean;
   /** The token, if the cluster has tokens. Default: the environment variable `SLCT_TOKEN`. */
   readonly token?: string;
+  /**
+   * A file with the token in its first line, in place of `token`. The client reads it again within a second when it
+   * changes, so a rotation needs no restart. Default: the environment variable `SLCT_TOKEN_FILE`, which counts more than
+   * `SLCT_TOKEN`.
+   * @remarks
+   * The file must have a token when the client is made. If it is empty or missing later, the last token stays.
+   */
+  readonly tokenFile?: string;
   /**
    * Keeps the runs and channels of this application apart from those of others. Default: none, so the client sees all
    * names.
@@ -152,6 +161,9 @@ export class Transport {
   readonly #mayUpgrade: boolean;
   readonly #asOwn: <T>(run: () => T) => T;
   readonly #headers: Readonly<Record<string, string>>;
+  readonly #tokenFile: TokenFile | undefined;
+  /** The token of that file which the links send. */
+  #linkedToken: string | undefined;
   readonly #retry: RetryOptions & Record<keyof typeof defaults, number>;
   readonly #session: boolean;
   readonly #random: () => number;
@@ -169,7 +181,9 @@ export class Transport {
 
   /** @param interceptors their hook `request` runs around upgrades and checks of nodes, which outlast the call that began them */
   constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
-    const { endpoints, clock = systemClock, random = Math.random, token = variable("SLCT_TOKEN") } = options;
+    const { endpoints, clock = systemClock, random = Math.random } = options;
+    this.#tokenFile = tokenFileOf(options);
+    const token = this.#tokenFile ? undefined : (options.token ?? variable("SLCT_TOKEN"));
     this.#endpoints = new Endpoints(endpoints, random);
     this.clock = clock;
     this.namespace = new Namespace(options.namespace);
@@ -199,6 +213,11 @@ export class Transport {
     this.#leaderChoice = inOrder.length > 1 ? new LeaderChoice(this.#endpoints, ask, clock) : undefined;
   }
 
+  /** Whether requests have a token. */
+  get hasToken(): boolean {
+    return "authorization" in this.#allHeaders();
+  }
+
   /** The largest log index seen in a response. */
   get index(): number {
     return this.#index;
@@ -218,7 +237,8 @@ export class Transport {
   get target(): Target | undefined {
     if (this.#fetch) return undefined;
     const { inOrder: endpoints } = this.#endpoints;
-    const target = { endpoints, headers: this.#allHeaders(), isDirect: this.#embedded !== undefined };
+    const tokenFile = this.#tokenFile?.path;
+    const target = { endpoints, headers: this.#allHeaders(), tokenFile, isDirect: this.#embedded !== undefined };
     return this.#embedded === "away" ? { ...target, isAway: true } : target;
   }
 
@@ -233,12 +253,16 @@ export class Transport {
   }
 
   #allHeaders(): Sent["headers"] {
-    if (typeof this.#embedded !== "object") return this.#headers;
-    return { ...this.#headers, authorization: `Bearer ${this.#embedded.token}` };
+    const token = typeof this.#embedded === "object" ? this.#embedded.token : this.#tokenFile?.token;
+    return token === undefined ? this.#headers : { ...this.#headers, authorization: `Bearer ${token}` };
   }
 
   /** @throws SlctError `bad_request` if the token or a header of the client cannot be sent */
   #linkTo(endpoint: string): Link {
+    const token = this.#tokenFile?.token;
+    // Requests that are under way keep their connection, which ends when it has been idle.
+    if (token !== this.#linkedToken) this.#links.clear();
+    this.#linkedToken = token;
     const known = this.#links.get(endpoint);
     if (known) return known;
     const isDirect = this.#embedded !== undefined;
@@ -329,7 +353,11 @@ export class Transport {
       const link = this.#linkTo(endpoint);
       if (this.#version.isNeededFor(endpoint, call)) await this.#version.check(endpoint, call, cutoff);
       const sent = { method: call.method, headers: init.headers, body: init.body, cutoff, onSilent };
-      const response = await ask(link, call.path + queryText(call.query), sent);
+      const path = call.path + queryText(call.query);
+      let response = await ask(link, path, sent);
+      // Even a call without retries gets the token that has replaced a refused one.
+      if (response.status === 401 && this.#tokenFile?.readAgain() && this.#linkTo(endpoint) !== link)
+        response = await ask(this.#linkTo(endpoint), path, sent);
       // The token belongs to an earlier start of the embedded node, whose end this client had not yet seen.
       if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
       this.#version.note(endpoint, call.path, response);
@@ -346,6 +374,7 @@ export class Transport {
       return response as T;
     } catch (error) {
       if (isSlctError(error, "node_too_old")) this.#endpoints.leave(endpoint);
+      if (isSlctError(error, "unauthorized") && this.#tokenFile) return afterRefusedToken(error, this.#tokenFile);
       if (error instanceof SlctError) {
         if (error.status === undefined || !(retried.has(error.status) || error.code === "unreachable")) throw error;
         return new Retryable(error);
@@ -411,6 +440,24 @@ class Retryable {
     this.error = error;
     this.retryAfterMs = Number.isFinite(retryAfterMs) ? Math.min(retryAfterMs, retryAfterMaxMs) : 0;
   }
+}
+
+/** @throws SlctError `bad_request` */
+function tokenFileOf({ token, tokenFile }: TransportOptions): TokenFile | undefined {
+  if (token !== undefined && tokenFile !== undefined)
+    throw new SlctError("bad_request", "Give `token` or `tokenFile`, not both");
+  const name = token === undefined ? (tokenFile ?? variable("SLCT_TOKEN_FILE")) : undefined;
+  return name ? new TokenFile(name) : undefined;
+}
+
+/** @throws SlctError `unauthorized`, unless the nodes may still learn of the token */
+function afterRefusedToken({ message, details }: SlctError, file: TokenFile): Retryable {
+  const error = new SlctError("unauthorized", `${message.replace(/\.?$/, ".")} ${file.origin}`, {
+    status: 401,
+    details,
+  });
+  if (!file.isNew) throw error;
+  return new Retryable(error);
 }
 
 function notRunning(endpoint: string): Retryable {

@@ -1,13 +1,16 @@
 /**
  * The client through which a worker or a handler reaches the service.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { createClient, type Client, type ClientInterceptor, type ClientOptions } from "../client.js";
 import { ownRequest } from "../values/intercept.js";
 import { randomHex, workerHeader } from "../client/request.js";
 
 /** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */
-export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "token" | "namespace" | "clock">> {
-  /** A client, in place of `endpoints`, `token` and `namespace`. */
+export interface Connection extends Partial<
+  Pick<ClientOptions, "endpoints" | "token" | "tokenFile" | "namespace" | "clock">
+> {
+  /** A client, in place of `endpoints`, `token`, `tokenFile` and `namespace`. */
   readonly client?: Client;
   /**
    * The name in `slct workers` and in the history of a run, at most 119 bytes. A worker that sends heartbeats adds `#`
@@ -41,7 +44,7 @@ function hooked(client: Client, interceptors: readonly ClientInterceptor[]): Cli
 }
 
 function plainClientOf(where: string, connection: Connection): Client {
-  const { client, endpoints, token, namespace, clock, name = ownName() } = connection;
+  const { client, endpoints, token, tokenFile, namespace, clock, name = ownName() } = connection;
   if (client && namespace !== undefined && namespace !== client.namespace)
     throw new TypeError(`the client is not of the namespace ${namespace}`);
   if (client) return client;
@@ -51,8 +54,7 @@ function plainClientOf(where: string, connection: Connection): Client {
     endpoints,
     headers,
     namespace,
-    ...(token !== undefined && { token }),
-    ...(clock && { clock }),
+    ...present({ token, tokenFile, clock }),
   });
 }
 

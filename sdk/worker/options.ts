@@ -70,7 +70,7 @@ const timings = {
   given: { hasWorkerHeartbeat: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity, stopOn: [] },
 } as const;
 
-const { endpoints, token, namespace, clock } = transportKinds;
+const { endpoints, token, tokenFile, namespace, clock } = transportKinds;
 const definitionWith = (field: string) =>
   kind("a definition", (value) => isRecord(value) && "run" in value && field in value);
 
@@ -80,6 +80,7 @@ export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
   activities: listOf("results of `implement`", definitionWith("activity")),
   endpoints,
   token,
+  tokenFile,
   namespace,
   client: record,
   name: anyText,

@@ -40,8 +40,8 @@ export function startWorkerHeartbeat(
   heartbeatThread ??= startHeartbeatThread(warn);
   if (heartbeatThread === undefined) return undefined;
   const aim = () => {
-    const { endpoints, headers, isDirect, isAway } = targetOf(client) ?? target;
-    const own = { endpoints, isDirect, headers: { ...headers, "slct-worker": workerHeader(worker) } };
+    const { endpoints, headers, tokenFile, isDirect, isAway } = targetOf(client) ?? target;
+    const own = { endpoints, tokenFile, isDirect, headers: { ...headers, "slct-worker": workerHeader(worker) } };
     heartbeatThread?.postMessage(isAway ? { worker } : { worker, target: own });
   };
   aim();
@@ -104,7 +104,8 @@ function workerHeartbeatThread(): void {
     clearInterval(timers.get(worker));
     timers.delete(worker);
     if (target === undefined) return;
-    const { endpoints, headers, isDirect } = target;
+    const { endpoints, tokenFile, isDirect } = target;
+    const headers = { ...target.headers };
     let at = -1;
     let isFirst = true;
     /**
@@ -113,7 +114,18 @@ function workerHeartbeatThread(): void {
      */
     let responding: number | undefined;
     const workerHeartbeat = {
+      /** The program may be busy or idle during a rotation, so this thread reads the token by itself. */
+      readToken(file: string): void {
+        try {
+          const text = process.getBuiltinModule("fs").readFileSync(file, "utf8");
+          const [, token] = /^\s*([!-~]+)[ \t]*(?:[\r\n]|$)/.exec(text) ?? [];
+          if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
+        } catch {
+          // The last token stays, and the client reports the file if a node refuses that token.
+        }
+      },
       send(triesLeft: number): void {
+        if (tokenFile !== undefined) workerHeartbeat.readToken(tokenFile);
         at = responding ?? (at + 1) % endpoints.length;
         const own = at;
         responding = undefined;

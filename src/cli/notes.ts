@@ -3,7 +3,7 @@
  */
 
 const byFilter =
-  "A filter needs --type or --prefix. In a terminal, the command counts the matching runs and asks before it changes them. In a script it does not ask.";
+  "A filter needs --type or --prefix. In a terminal, the command counts the matching runs and asks before it changes them. In a script it does not ask. The change is not atomic, and prints its progress. If it is interrupted, repeat it within a day with the --request-id and --cursor that it has printed last, and each run is changed once.";
 const repeatRepair =
   "If the command gets no response, it prints a --request-id. Repeat it with that ID, and the repair takes effect once.";
 const needsWorker =
@@ -20,7 +20,7 @@ const workersOfPolls = "A node remembers polls for five minutes, and forgets the
 
 /** Rules of all commands. Only the reference prints them, so that the help stays short. */
 export const generalNotes: readonly string[] = [
-  "A token is the first line of its file, so you can save the output of `slct token new` as it is. Error messages never show a token. If you name endpoints, the command uses the token of a context only if you also give --context.",
+  "A token is the first line of its file, so you can save the output of `slct token new` as it is. A command that keeps running reads the file again when it changes. Error messages never show a token. If you name endpoints, the command uses the token of a context only if you also give --context.",
   "Tables are for people, and their columns can change. -o json prints one line of JSON for each item. `-o name` prints one name on each line, as the argument `-` reads them. That argument ignores blank lines. It also ignores white space around a name, unless a name with exactly these spaces exists.",
   "With --watch, a command looks once a second, and prints its result again when it changes. A list then has at most 1,000 rows, unless you set --limit.",
   "Warnings of the service go to the standard error, and do not change the exit code. For example, `ignored Customer` means that the service does not know this field and has dropped it. Only terminals get colours, and `NO_COLOR=1` turns them off.",
@@ -41,9 +41,7 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
     "If a run with this --id exists, the command says so and exits with 0, even if that run has another input. If the command gets no response, it prints the key to repeat it with.",
     "With --file, the input can be a large value if the nodes have a store. The command refuses an integer that a workflow would round.",
   ],
-  "slct run tell": [
-    `${byFilter} It is not atomic. If it is interrupted, repeat it within a day with the same --request-id, and each run gets one signal.`,
-  ],
+  "slct run tell": [byFilter],
   "slct run ask": [
     "The exit code is 65 if the value does not fit the schema, and 73 if the run, its branch or its loop iteration has ended without a reply.",
     "The exit code is 75 if the time is over. If the command then prints a --request-id, the run may have taken the request: repeat the command with that ID to get the reply. Otherwise the request has no effect.",

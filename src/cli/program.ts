@@ -46,7 +46,7 @@ export function buildProgram({ stdout, stderr }: Pick<Invocation, "stdout" | "st
     .option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)")
     .option("--context <name>", "a cluster saved by `slct context` (SLCT_CONTEXT)")
     .option("--namespace <name>", "the namespace of an application (SLCT_NAMESPACE)", key)
-    .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
+    .option("--token-file <file>", "file with a token (SLCT_TOKEN_FILE; SLCT_TOKEN has the token itself)")
     .option("--codec <file>", "module whose default export is the codec of your runs")
     .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name(), formatItemList })
     .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))

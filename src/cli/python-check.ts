@@ -15,7 +15,7 @@ export interface PythonCheck extends Pick<CheckOptions, "client" | "types" | "ig
 /** @returns the report, or the exit code of Python if it has printed an error in its place. @throws UsageError */
 export async function checkPython(file: string, options: PythonCheck): Promise<CheckReport | number> {
   const { client, types = [], ignore = [], samples, signal, python = "python3" } = options;
-  const { endpoints = [], headers = {} } = targetOf(client) ?? {};
+  const { endpoints = [], headers = {}, tokenFile = "" } = targetOf(client) ?? {};
   const words = [
     ...["-m", "slct", "check", file, "--json", `--endpoints=${endpoints.join()}`],
     `--namespace=${client.namespace ?? ""}`,
@@ -24,7 +24,8 @@ export async function checkPython(file: string, options: PythonCheck): Promise<C
     ...(samples === undefined ? [] : [`--samples=${samples}`]),
   ];
   // Other users can read the arguments of a process.
-  const env = { ...process.env, SLCT_TOKEN: headers["authorization"]?.replace("Bearer ", "") ?? "" };
+  const token = headers["authorization"]?.replace("Bearer ", "") ?? "";
+  const env = { ...process.env, SLCT_TOKEN: token, SLCT_TOKEN_FILE: tokenFile };
   const child = spawn(python, words, { env, stdio: ["ignore", "pipe", "inherit"], signal });
   const advice = "Activate the environment that has the package slct, or give its interpreter with --python.";
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close") as Promise<[number]>]).catch(

@@ -9,10 +9,10 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { baseUrl } from "../../api/wire/addresses.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
-import { hideSecrets } from "../../sdk/values/errors.js";
+import { TokenFile } from "../../sdk/client/token-file.js";
+import { hideSecrets, isSlctError } from "../../sdk/values/errors.js";
 import { namedFolder, nearestFolder } from "./embedded-folder.js";
 import { UsageError } from "./errors.js";
-import { readText } from "./input.js";
 
 export interface SettingsTarget {
   readonly endpoints: readonly string[];
@@ -36,12 +36,23 @@ type Variables = Readonly<Record<string, string | undefined>>;
 
 const localNode = "http://127.0.0.1:8081";
 
+/** With `tokenFile`, `token` is what that file has now. It is empty if there is none. */
+export interface Place extends SettingsTarget {
+  readonly token: string;
+}
+
 /** @throws UsageError */
-export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: readonly string[]; token?: string } {
-  const tokenFile = chosen.tokenFile ?? chosenContext(chosen, env)?.tokenFile;
-  // `slct token new` prints the token, and then its line for the nodes.
-  const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(checkedTokenFile(tokenFile)).split(/\r?\n/)[0];
-  return { endpoints: endpointsOf(chosen, env), ...(token && { token }) };
+export function placeOf(chosen: Chosen, env: Variables): Place {
+  const name = chosen.tokenFile ?? chosenContext(chosen, env)?.tokenFile ?? (env["SLCT_TOKEN_FILE"] || undefined);
+  const endpoints = endpointsOf(chosen, env);
+  if (name === undefined) return { endpoints, token: env["SLCT_TOKEN"] ?? "" };
+  try {
+    // A pipe has no path, because it can be read only once.
+    const { path, token } = new TokenFile(checkedTokenFile(name));
+    return { endpoints, token, ...(path !== undefined && { tokenFile: path }) };
+  } catch (error) {
+    throw isSlctError(error) ? new UsageError(error.message.replace(/^T/, "t")) : error;
+  }
 }
 
 /** The embedded folder that the command uses in place of {@link placeOf}, if there is one. @throws UsageError */

@@ -26,7 +26,7 @@ export interface EmbedOptions extends NodeOptions {
    */
   readonly release?: boolean | undefined;
   /** Options of the client, such as `codec` and `namespace`. */
-  readonly client?: Omit<ClientOptions, "endpoints" | "token"> | undefined;
+  readonly client?: Omit<ClientOptions, "endpoints" | "token" | "tokenFile"> | undefined;
 }
 
 /** A running node, and a client for it. */

@@ -335,7 +335,12 @@ interface Written {
 }
 
 /** The variables of clients. A node tolerates them, because one program may start a node and use it. */
-const clientVariables: ReadonlySet<string> = new Set(["SLCT_TOKEN", "SLCT_ENDPOINTS", "SLCT_CONTEXT"]);
+const clientVariables: ReadonlySet<string> = new Set([
+  "SLCT_TOKEN",
+  "SLCT_TOKEN_FILE",
+  "SLCT_ENDPOINTS",
+  "SLCT_CONTEXT",
+]);
 
 type Declared = ReadonlyMap<string, Pick<Option<unknown>, "bare">>;
 

@@ -130,6 +130,8 @@ class Service:
             error = await self._hold(session)
             is_blocked = self._progress.is_stalled
             await self._detach()
+            if session.has_old_token and error.code != "stopped":
+                continue
             if is_refusal(error) and not self._has_opened:
                 raise error
             # Only a host can store what the attempts have done, so a worker that stops looks for one until its end.

@@ -35,6 +35,8 @@ class Session:
         self.endpoint = endpoint
         self.bytes_max = 0
         self._connect = functools.partial(Connection, endpoint, settings, worker)
+        self._settings = settings
+        self._token = settings.current_token
         self._lines = self._connect()
         self._requests = self._connect()
         self._path: bytes | None = None
@@ -52,6 +54,11 @@ class Session:
     def is_cut(self) -> bool:
         """It was open, and the host has not said why it ended."""
         return self.has_opened and self._end is None
+
+    @property
+    def has_old_token(self) -> bool:
+        """A host uses the token with which the session was opened, so a new token needs a new session."""
+        return self._settings.current_token != self._token
 
     def send(self, message: bytes) -> None:
         """A session that has ended drops it."""
@@ -148,6 +155,8 @@ class Session:
                 awake_at = now
             if now - max(awake_at, self._lines.heard_at) > (SILENCE_MAX if self.has_opened else OPENING_MAX):
                 raise SlctError("unreachable", f"{self.endpoint} is silent")
+            if self.has_old_token:
+                raise SlctError("unauthorized", "The token file has changed")
             quiet = now - self._requests.heard_at
             if self.has_opened and min(quiet, now - awake_at) > REQUEST_MAX:
                 raise SlctError("timeout", f"{self.endpoint} did not answer in time")
