@@ -10,11 +10,19 @@ import type { Token } from "./tokens.js";
 const countingPart = 1 / 50;
 const pageMax = 1000;
 
+export interface NewStates {
+  readonly count: number;
+  /** False if a state that exists spawns them. */
+  readonly isStart: boolean;
+}
+
+const uncounted = () => ({ count: Infinity, untilMs: 0, most: 0 });
+
 export class Budget {
   #left = 0;
   #filledMs = -Infinity;
   #waiting = 0;
-  #states = { count: Infinity, untilMs: 0, most: 0 };
+  readonly #states = { all: uncounted(), open: uncounted() };
 
   /** Counts a request. @throws HttpRefusal 429 */
   request(token: Token, nowMs = performance.now()): void {
@@ -40,21 +48,30 @@ export class Budget {
     }
   }
 
-  /** Counts new states. @returns false if there is no room for them */
-  async create(token: Token, count: number, node: Pick<Node, "states">): Promise<boolean> {
+  /**
+   * Counts the new states of a command. A start must fit beside all states, which bounds what the token stores. The
+   * children of a state that exists must only fit beside the open ones, so that finished work cannot block it.
+   * @returns false if there is no room for them
+   */
+  async create(token: Token, { count, isStart }: NewStates, node: Pick<Node, "states">): Promise<boolean> {
     const { states } = token.rights;
     if (states === undefined || count === 0) return true;
-    if (this.#states.untilMs < performance.now() || this.#states.most !== states)
-      await this.#countStates(token, node, states);
-    if (this.#states.count + count > states) return false;
-    this.#states.count += count;
+    const among = isStart ? "all" : "open";
+    if (this.#states[among].untilMs < performance.now() || this.#states[among].most !== states)
+      await this.#countStates(token, node, { among, most: states });
+    if (this.#states[among].count + count > states) return false;
+    for (const counted of Object.values(this.#states)) counted.count += count;
     return true;
   }
 
   /**
    * Counts the states that the token can write. The count stops at `most`, because a higher number makes no difference.
    */
-  async #countStates(token: Token, node: Pick<Node, "states">, most: number): Promise<void> {
+  async #countStates(
+    token: Token,
+    node: Pick<Node, "states">,
+    { among, most }: { among: "all" | "open"; most: number },
+  ): Promise<void> {
     const beganMs = performance.now();
     const prefixes = [...new Set([...token.rights.write, ...(token.rights.start ?? [])])];
     let count = 0;
@@ -63,13 +80,13 @@ export class Budget {
       let cursor: string | undefined;
       do {
         const query = { prefix, limit: pageMax, omitsData: true, ...(cursor !== undefined && { cursor }) };
-        const page = await node.states(query);
+        const page = await node.states(among === "open" ? { ...query, status: among } : query);
         count += page.states.length;
         cursor = page.cursor;
       } while (cursor !== undefined && count < most);
     }
     const endedMs = performance.now();
-    this.#states = { count, untilMs: endedMs + (endedMs - beganMs) / countingPart, most };
+    this.#states[among] = { count, untilMs: endedMs + (endedMs - beganMs) / countingPart, most };
   }
 }
 

@@ -154,7 +154,12 @@ function addChans(names: string[], selects: readonly Pick<SelectSpec, "cases">[]
 /** How many states the command may create. */
 export function createdBy(command: Command): number {
   if (command.kind !== "put" && command.kind !== "patch") return 0;
-  return Number(command.kind === "put" && command.lock === undefined) + (command.spawn?.length ?? 0);
+  return Number(isStart(command)) + (command.spawn?.length ?? 0);
+}
+
+/** Whether the command may create its own state. */
+export function isStart(command: Command): boolean {
+  return command.kind === "put" && command.lock === undefined;
 }
 
 interface WithCallback {

@@ -7,7 +7,7 @@ import type { Command, PutCommand } from "../../select/command.js";
 import { refuse, type EngineResponse } from "../../select/outcome.js";
 import { beyond, type Budget } from "./budget.js";
 import { checkedTakes, hasDoubtfulTakes } from "./definitions.js";
-import { createdBy, hasCallback } from "./rights.js";
+import { createdBy, hasCallback, isStart } from "./rights.js";
 import type { Token } from "./tokens.js";
 
 /** Fields that replace those of the command. */
@@ -38,8 +38,8 @@ export async function admit(token: Token, command: Command, node: Node, budget: 
     return (await node.sharesId({ requestId, sharedRoute, ownRoute, cases })) ? {} : { route: ownRoute };
   }
   const takes = await checkedTakes(token, command, node);
-  const created = createdBy(command) - Number(await usesExistingId(command, node));
-  return (await budget.create(token, created, node)) ? takes : { ifVersion: 0 };
+  const count = createdBy(command) - Number(await usesExistingId(command, node));
+  return (await budget.create(token, { count, isStart: isStart(command) }, node)) ? takes : { ifVersion: 0 };
 }
 
 /** Whether the PUT sends a value to an existing state or replaces it. Such a PUT needs no room for a new state. */

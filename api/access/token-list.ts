@@ -8,7 +8,7 @@ import type { State } from "../../select/types.js";
 import { HttpRefusal } from "../problem.js";
 import { Budget, beyond } from "./budget.js";
 import { checkedTakes } from "./definitions.js";
-import { checkCommand, checkRead, createdBy, signCallbacks } from "./rights.js";
+import { checkCommand, checkRead, createdBy, isStart, signCallbacks } from "./rights.js";
 import { hashOf, type Token } from "./tokens.js";
 
 export class TokenList {
@@ -82,7 +82,7 @@ export class TokenList {
     const token = this.#setterOf(sent);
     if (token === undefined) return command;
     checkCommand(token, command);
-    if (!(await this.budgetOf(token).create(token, createdBy(command), node)))
+    if (!(await this.budgetOf(token).create(token, { count: createdBy(command), isStart: isStart(command) }, node)))
       throw new SlctError("overloaded", beyond(token, "states").message);
     return signCallbacks(Object.assign({}, command, await checkedTakes(token, command, node)), token);
   }

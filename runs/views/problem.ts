@@ -87,7 +87,7 @@ function returnOf({ state: { Status, LastDetails, Callback }, run, workers }: Sy
   if (isAboutQuota(returned.message) && (Status === "pending" || (Status === "running" && !run?.begun))) {
     // A worker repeats some commits for a while, so the run can be `running`. A worker whose commit has succeeded has
     // stored the steps that it runs in `begun`.
-    const advice = "Raise states= of the token, or delete runs that have ended.";
+    const advice = "Raise states= of the token, or end some of its open runs.";
     const Message = `The run cannot start another run, because the quota of states is full. ${returned.message} ${advice}`;
     return { Code: returned.code, Message, Since: returned.since };
   }

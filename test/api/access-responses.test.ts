@@ -112,7 +112,8 @@ describe("at the limit of states", () => {
 
   test("the response of a callback is refused, and shares the count with requests", async () => {
     api.use({ a: "states=2 write a:" });
-    await ask("a", "PUT /state/a:1", { Callback: { Type: 1, URI: "http://127.0.0.1/" } });
+    const Selects = [{ ID: "open", Cases: [{ Op: "recv", Chan: "a:never" }] }];
+    await ask("a", "PUT /state/a:1", { Selects, Callback: { Type: 1, URI: "http://127.0.0.1/" } });
     const { node } = api.server;
     const sent = (await node.state("a:1", { stale: true, minIndex: 0 })).record?.state as State;
     const respond = (...ids: readonly string[]) => {

@@ -28,3 +28,21 @@ test("a window and a parent name the quota, repeat no step, and continue when th
     await working.stop();
   }
 });
+
+test("ended runs keep a token from starting runs, but not an open run from starting its children", async () => {
+  api.use({ depot: "write depot: states=2" });
+  const client = createClient({ endpoints: api.server.url, namespace: "depot", token: "depot" });
+  const child = workflow("child", { version: 1 }, (_, n: number) => Promise.resolve(n));
+  const parent = workflow("parent", { version: 1 }, async (p) => [
+    await p.call(child, 1),
+    await p.call(child, 2),
+    await p.call(child, 3),
+  ]);
+  const working = worker({ workflows: [parent, child], client, grace: 0, warn: () => undefined });
+  try {
+    expect(await (await client.start(parent, null, { id: "1" })).result({ wait: "20s" })).toEqual([1, 2, 3]);
+    await expect(client.putState("parent/2", {}, { retry: false })).rejects.toThrow("has 2 states");
+  } finally {
+    await working.stop();
+  }
+});
