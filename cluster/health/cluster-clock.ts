@@ -34,6 +34,8 @@ interface Heard {
   readonly heardMs: number;
   /** Wall clock of the member minus the monotonic clock of this node, the newest first. */
   readonly distances: readonly number[];
+  /** The same, if each message had waited for this node as long as it can have. */
+  readonly distancesMax: readonly number[];
 }
 
 export class ClusterClock {
@@ -47,13 +49,20 @@ export class ClusterClock {
     this.#others = others;
   }
 
-  /** Notes that the wall clock of `from` shows `wallMs` now. */
-  heard(from: NodeId, wallMs: number): void {
+  /**
+   * Notes that the wall clock of `from` shows `wallMs` now.
+   * @param busyMs how long this node may have left the message unread
+   */
+  heard(from: NodeId, wallMs: number, busyMs = 0): void {
     const heardMs = this.#time.nowMs();
-    const distance = wallMs - heardMs;
-    const { heardMs: lastMs, distances } = this.#heard.get(from) ?? { heardMs: -Infinity, distances: [] };
-    const [newest = distance, ...earlier] = heardMs - lastMs < burstMs ? distances : [distance, ...distances];
-    this.#heard.set(from, { heardMs, distances: [Math.max(newest, distance), ...earlier].slice(0, readingsMax) });
+    const before = this.#heard.get(from);
+    const isBurst = before !== undefined && heardMs - before.heardMs < burstMs;
+    const added = (distance: number, distances: readonly number[] = []) => {
+      const [newest = distance, ...earlier] = isBurst ? distances : [distance, ...distances];
+      return [Math.max(newest, distance), ...earlier].slice(0, readingsMax);
+    };
+    const distances = added(wallMs - heardMs, before?.distances);
+    this.#heard.set(from, { heardMs, distances, distancesMax: added(wallMs + busyMs - heardMs, before?.distancesMax) });
   }
 
   /** Call it when an entry with this log time was applied. */
@@ -79,12 +88,17 @@ export class ClusterClock {
     return Math.max(0, this.#lastMs - this.#medianMs());
   }
 
-  #medianMs(): number {
+  /** By how much the median may be too early, because this node has read the clocks of the others late. */
+  doubtMs(): number {
+    return this.#medianMs("distancesMax") - this.#medianMs();
+  }
+
+  #medianMs(by: "distances" | "distancesMax" = "distances"): number {
     const nowMs = this.#time.nowMs();
     const clocks = [this.#time.wallMs()];
     for (const id of this.#others()) {
       const heard = this.#heard.get(id);
-      if (heard !== undefined && nowMs - heard.heardMs <= heardMsMax) clocks.push(nowMs + Math.max(...heard.distances));
+      if (heard !== undefined && nowMs - heard.heardMs <= heardMsMax) clocks.push(nowMs + Math.max(...heard[by]));
     }
     clocks.sort((a, b) => a - b);
     return clocks[Math.floor((clocks.length - 1) / 2)] as number;

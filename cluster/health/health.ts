@@ -57,6 +57,12 @@ const heardMsMax = 3500;
 const jumpMsMin = skewMsMax;
 /** The alarm ends when the clocks are this close again. */
 const skewMsClear = skewMsMax / 2;
+/**
+ * A late message makes this clock seem ahead, and never behind. So a lead raises the alarm only when this many checks in
+ * a row have seen it, unless it is larger than the delay of a busy sender.
+ */
+const aheadChecksMin = 5;
+const senderDelayMsMax = 10_000;
 
 export class Health {
   readonly alarms: Alarms;
@@ -68,6 +74,9 @@ export class Health {
   readonly #files: FileAlarms;
   readonly #heard = new Map<NodeId, Heard>();
   #tickedMs: number;
+  /** The time between the last two ticks, in which this node may have read no message. */
+  #gapMs = 0;
+  #aheadChecks = 0;
   /** Wall clock minus monotonic clock. */
   #wallDistanceMs: number;
   readonly #cancel: () => void;
@@ -100,7 +109,7 @@ export class Health {
 
   /** @param atMs wall clock of `from` when it sent its status */
   onStatus(from: NodeId, { alarms, stateHash, tokens }: HealthStatus, atMs: number): void {
-    this.clock.heard(from, atMs);
+    this.clock.heard(from, atMs, this.#gapMs + this.#options.time.nowMs() - this.#tickedMs);
     this.#heard.set(from, {
       kinds: new Set(alarms.map(({ kind }) => kind)),
       tokens,
@@ -121,6 +130,7 @@ export class Health {
     const distanceMs = time.wallMs() - nowMs;
     const gapMs = nowMs - this.#tickedMs;
     this.#tickedMs = nowMs;
+    this.#gapMs = gapMs;
     if (gapMs > timeoutMs / 2) this.#onStall(gapMs);
     const jumpMs = Math.round(distanceMs - this.#wallDistanceMs);
     this.#wallDistanceMs = distanceMs;
@@ -170,15 +180,23 @@ export class Health {
 
   #check(): void {
     this.consistency.tick();
-    const skewMs = this.clock.skewMs();
-    const aheadMs = this.clock.aheadMs();
-    const most = Math.max(Math.abs(skewMs), aheadMs);
-    if (most > skewMsMax) this.alarms.raise("clock_skew", skewText(skewMs, aheadMs));
-    else if (most < skewMsClear) this.alarms.clear("clock_skew");
+    this.#checkClock();
     this.#checkFiles();
     const storeProblem = this.#options.storeProblem?.();
     if (storeProblem === undefined) this.alarms.clear("store_failing");
     else this.alarms.raise("store_failing", storeProblem);
+  }
+
+  #checkClock(): void {
+    const skewMs = this.clock.skewMs();
+    const aheadMs = this.clock.aheadMs();
+    const leadMs = Math.max(skewMs, aheadMs) - this.clock.doubtMs();
+    this.#aheadChecks = leadMs > skewMsMax ? this.#aheadChecks + 1 : 0;
+    // No delay explains that this clock is behind the others, or behind the log.
+    const isBehind = Math.max(-skewMs, aheadMs - Math.max(0, skewMs)) > skewMsMax;
+    if (isBehind || this.#aheadChecks >= aheadChecksMin || leadMs > senderDelayMsMax)
+      this.alarms.raise("clock_skew", skewText(skewMs, aheadMs));
+    else if (Math.max(Math.abs(skewMs), aheadMs) < skewMsClear) this.alarms.clear("clock_skew");
   }
 
   /** Goes by the last status of each member. A member that has sent none does not count. */

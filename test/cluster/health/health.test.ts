@@ -10,7 +10,7 @@ const timeoutMs = 600;
 const tickMs = 25;
 
 /** The health of node n1, which is alone unless there are `others`. */
-function open({ others = [] }: { others?: readonly string[] } = {}) {
+function open({ ticksEveryMs = tickMs, others = [] }: { ticksEveryMs?: number; others?: readonly string[] } = {}) {
   const time = new ManualTime();
   const world = { free: 4 * freeMin, size: 100 * freeMin, broken: false, others: [...others] };
   const lines: { level: string; event: string; text: string }[] = [];
@@ -40,7 +40,7 @@ function open({ others = [] }: { others?: readonly string[] } = {}) {
         : Promise.resolve({ freeBytes: world.free, sizeBytes: world.size }),
     onError: (error) => errors.push(error),
   });
-  time.every(tickMs, () => health.tick());
+  time.every(ticksEveryMs, () => health.tick());
   const say = (id: string, ...alarms: readonly AlarmKind[]) => {
     const standing = alarms.map((kind) => ({ kind, sinceMs: 1, about: "x" }));
     health.onStatus(id, { alarms: standing }, time.wallMs());
@@ -226,6 +226,22 @@ describe("clocks", () => {
     time.offMs -= 3_600_000;
     await time.pass(1000);
     expect(kinds()).toEqual([]);
+  });
+
+  it.each([
+    ["the first message of each member is late", { ticksEveryMs: tickMs, lateMs: [900, 5, 5, 5, 5, 5, 5] }, []],
+    ["this node is so busy that all are late", { ticksEveryMs: 1000, lateMs: Array<number>(20).fill(900) }, []],
+    ["an idle node is ahead", { ticksEveryMs: tickMs, lateMs: Array<number>(6).fill(500) }, ["clock_skew"]],
+  ])("raise an alarm only for a lead that delays do not explain: %s", async (_, { ticksEveryMs, lateMs }, alarms) => {
+    const { time, health, kinds } = open({ others: ["n2", "n3"], ticksEveryMs });
+    const seen = new Set<string>();
+    await time.pass(1000);
+    for (const ms of lateMs) {
+      for (const id of ["n2", "n3"]) health.onStatus(id, { alarms: [] }, time.wallMs() - ms);
+      await time.pass(1000);
+      for (const kind of kinds()) seen.add(kind);
+    }
+    expect([...seen]).toEqual(alarms);
   });
 
   it("N10 that fall back raise an alarm", async () => {
