@@ -2,6 +2,7 @@
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
+import { compactJson } from "../../api/wire/json-reader.js";
 import { isBigInt, plainView } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { countText } from "../../runs/views/phrase.js";
@@ -29,28 +30,47 @@ export function readJson(text: string): Json {
 /** Parses a value for the code of a workflow, which has only the numbers of JavaScript. @throws UsageError */
 export function inputOf(text: string): Json {
   if (text.length > losslessLengthMax) return largeInputOf(text);
-  return parse(writeJson(valueOf(text)), undefined, exactNumber) as Json;
+  const value = valueOf(text);
+  checkNumbers(text);
+  return parse(writeJson(value), undefined, Number) as Json;
 }
 
-function exactNumber(number: string): number {
-  if (isSafeNumber(number, { approx: true })) return Number(number);
-  throw new UsageError(`a workflow cannot read ${number} exactly`, "Put the number in quotes.");
+function checkNumbers(text: string): void {
+  let isInString = false;
+  for (const { 0: token, index } of text.matchAll(/\\.|"|-?\d[\d.eE+-]*/g)) {
+    if (token === '"') isInString = !isInString;
+    else if (!isInString && !isSafeNumber(token, { approx: true }))
+      throw new UsageError(
+        `a workflow cannot read ${token} exactly${lineOf(text, index)}`,
+        "Put the number in quotes.",
+      );
+  }
+}
+
+/** Empty for a text of one line. */
+function lineOf(text: string, at: number): string {
+  return text.trimEnd().includes("\n") ? ` in line ${text.slice(0, at).split("\n").length}` : "";
 }
 
 function largeInputOf(text: string): Json {
   let value: Json;
   try {
     value = JSON.parse(text) as Json;
-  } catch (error) {
-    const [position = ""] = / at position \d+/.exec((error as Error).message) ?? [];
-    throw new UsageError(`the value is not JSON${position}`, "For other content, add --text or --bytes.");
+  } catch {
+    throw new UsageError(`the value is not JSON${mistakeIn(text)}`, "For other content, add --text or --bytes.");
   }
-  let isInString = false;
-  for (const [token] of text.matchAll(/\\.|"|-?\d[\d.eE+-]*/g)) {
-    if (token === '"') isInString = !isInString;
-    else if (!isInString) exactNumber(token);
-  }
+  checkNumbers(text);
   return value;
+}
+
+/** The errors of `JSON.parse` do not all have a position, so this asks the reader of the nodes. */
+function mistakeIn(text: string): string {
+  try {
+    compactJson(Buffer.from(text), { jsonDepthMax: unparsed.depthMax, jsonValuesMax: Infinity });
+    return "";
+  } catch (error) {
+    return hideSecrets((error as Error).message.replace(/^The JSON is not acceptable|\.$/g, ""));
+  }
 }
 
 /** The plain view of a value that the client has restored. */
@@ -99,10 +119,9 @@ export function valueOf(text: string, plain = false): Json {
     const shown = hideSecrets(text)
       .replace(/\s+/g, " ")
       .replace(/^(.{60}).+/u, "$1…");
-    const lineOf = (_: string, at: string) => `in line ${text.slice(0, Number(at)).split("\n").length}`;
     const { message } = error as Error;
-    const reason = text.includes("\n") ? message.replace(/at position (\d+)$/, lineOf) : message;
+    const reason = message.replace(/ at position (\d+)$/, (place, at: string) => lineOf(text, Number(at)) || place);
     const advice = `Text needs quotes, '"…"', or the option --text.`;
-    throw new UsageError(`not JSON: ${shown}`, /^\s*[[{"]/.test(text) ? reason : advice);
+    throw new UsageError(`not JSON: ${shown}`, /^\s*[[{"]|\n\s*\S/.test(text) ? reason : advice);
   }
 }

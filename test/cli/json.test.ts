@@ -1,0 +1,26 @@
+/** The JSON that a command reads from a file. */
+import { describe, expect, test } from "vitest";
+import { messageOf } from "../../src/cli/errors.js";
+import { inputOf } from "../../src/cli/json.js";
+
+function errorOf(text: string): string {
+  try {
+    return `read as ${typeof inputOf(text)}`;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+describe.each([
+  ["small", "a"],
+  ["large", "a".repeat(1024 * 1024)],
+])("an error in a %s file", (_, first) => {
+  test.each(['"b": oops', '"b": 1,}', "'b': 1", '"b": "x', '"b": 12345678901234567890', "// b"])(
+    "names the line of %s",
+    (third) => expect(errorOf(`{\r\n  "a": "${first}",\r\n  ${third}\r\n}\r\n`)).toContain("in line 3"),
+  );
+
+  test("names the line of a comment before the value", () => {
+    expect(errorOf(`\n// note\n{ "a": "${first}" }\n`)).toContain("in line 2");
+  });
+});
