@@ -4,13 +4,13 @@
  *
  * Contexts are in `slct/contexts.json` below the user's configuration directory (XDG). Only the user can read it.
  */
-import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { baseUrl } from "../../api/wire/addresses.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
 import { TokenFile } from "../../sdk/client/token-file.js";
-import { hideSecrets, isSlctError } from "../../sdk/values/errors.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
 import { namedFolder, nearestFolder } from "./embedded-folder.js";
 import { UsageError } from "./errors.js";
 
@@ -36,22 +36,28 @@ type Variables = Readonly<Record<string, string | undefined>>;
 
 const localNode = "http://127.0.0.1:8081";
 
-/** With `tokenFile`, `token` is what that file has now. It is empty if there is none. */
-export interface Place extends SettingsTarget {
-  readonly token: string;
+/** @throws UsageError */
+export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: readonly string[]; token?: string } {
+  const file = tokenFileOf(chosen, env);
+  const token = file === undefined ? env["SLCT_TOKEN"] : tokenIn(checkedTokenFile(file));
+  return { endpoints: endpointsOf(chosen, env), ...(token && { token }) };
 }
 
-/** @throws UsageError */
-export function placeOf(chosen: Chosen, env: Variables): Place {
-  const name = chosen.tokenFile ?? chosenContext(chosen, env)?.tokenFile ?? (env["SLCT_TOKEN_FILE"] || undefined);
-  const endpoints = endpointsOf(chosen, env);
-  if (name === undefined) return { endpoints, token: env["SLCT_TOKEN"] ?? "" };
+/** The token file, unless it is a pipe, which {@link placeOf} has read to its end. */
+export function followedTokenFile(chosen: Chosen, env: Variables): string | undefined {
+  const file = tokenFileOf(chosen, env);
+  return file !== undefined && statSync(file, { throwIfNoEntry: false })?.isFile() ? file : undefined;
+}
+
+function tokenFileOf(chosen: Chosen, env: Variables): string | undefined {
+  return chosen.tokenFile ?? chosenContext(chosen, env)?.tokenFile ?? (env["SLCT_TOKEN_FILE"] || undefined);
+}
+
+function tokenIn(file: string): string {
   try {
-    // A pipe has no path, because it can be read only once.
-    const { path, token } = new TokenFile(checkedTokenFile(name));
-    return { endpoints, token, ...(path !== undefined && { tokenFile: path }) };
+    return new TokenFile(file).token;
   } catch (error) {
-    throw isSlctError(error) ? new UsageError(error.message.replace(/^T/, "t")) : error;
+    throw new UsageError((error as Error).message.replace(/^T/, "t"));
   }
 }
 

@@ -14,7 +14,7 @@ import { isPassing, messageOf, noteOf } from "./errors.js";
 import { invocationOf, type Invocation } from "./invocation.js";
 import { readJson, writeJson } from "./json.js";
 import { Output, type Format } from "./output.js";
-import { folderOf, placeOf, type Chosen, type Place } from "./settings.js";
+import { folderOf, followedTokenFile, placeOf, type Chosen } from "./settings.js";
 import { suggester, type Suggest } from "./suggestions.js";
 
 export interface Shell {
@@ -57,7 +57,10 @@ export function outputOf(command: CommandUnknownOpts): Output {
 }
 
 /** The node of an embedded folder is started if it does not run, and stays as long as the command. */
-export async function reachPlace(flags: Chosen, env: Invocation["env"]): Promise<Place & { readonly embedded?: Use }> {
+export async function reachPlace(
+  flags: Chosen,
+  env: Invocation["env"],
+): Promise<ReturnType<typeof placeOf> & { readonly embedded?: Use }> {
   const dir = folderOf(flags, env);
   if (dir === undefined) return placeOf(flags, env);
   const { visit } = await import("../embedded/attachment.js");
@@ -75,10 +78,11 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const out = outputOf(command);
   const flags = command.optsWithGlobals();
   const namespace = (flags["namespace"] as string | undefined) ?? (env["SLCT_NAMESPACE"] || undefined);
-  const { endpoints, token, tokenFile, embedded } = await reachPlace(flags, env);
+  const { endpoints, token, embedded } = await reachPlace(flags, env);
+  const tokenFile = embedded ? undefined : followedTokenFile(flags, env);
   const place = {
     endpoints,
-    ...(tokenFile === undefined ? { token } : { tokenFile }),
+    ...(tokenFile === undefined ? token !== undefined && { token } : { tokenFile }),
     ...(fetch && { fetch }),
     namespace,
     retry: { timeoutMs: contactMs },
