@@ -42,7 +42,7 @@ export const problems = {
   too_deep: {
     status: 400,
     title: "The body is nested too deeply",
-    meaning: "The body has more than 64 levels.",
+    meaning: "The body has more than 64 levels, or a value of a run has more than 58.",
     remedy: "Flatten it, or send a part as a string.",
   },
   too_many: {

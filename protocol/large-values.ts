@@ -11,6 +11,8 @@ import { encodedMark, isEncodedValue } from "./encoded-values.js";
 export const inlineBytesMax = 256 * 1024;
 /** The largest value. Bytes count as they are, and not as base64. */
 export const valueBytesMax = 100 * 1024 * 1024;
+/** The service takes 64 levels in a request. A run needs some of them around its values. */
+export const valueDepthMax = 58;
 /** The largest object in the store: such a value in base64, with room for a codec. */
 export const objectBytesMax = 136 * 1024 * 1024;
 /** {@link Reference.begins} has at most this many characters. */

@@ -20,7 +20,7 @@ import { statusFilters, type Action, type AnsweredOut, type BriefOut } from "../
 import { valueModes } from "../../runs/views/timeline.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
-import { forkOf, storedSignalOf, repairOf, selectionOf, startOf, textOf, valueOf } from "../wire/runs.js";
+import { forkOf, storedSignalOf, repairOf, selectionOf, startOf, textOf, runValueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
 import { mayReadRun, startOnly, startsOnly } from "./start-only.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
@@ -136,7 +136,7 @@ export const cancelRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   checkChange(service, id, "cancel");
   const body = await bodyOf(exchange, "CancelBody");
-  const reason = valueOf(body.Reason, "Reason");
+  const reason = runValueOf(body.Reason, "Reason");
   if (body.Ahead) {
     const closed = await service
       .closeChannel(cancelChannel(id), reason ?? null, { requestId })

@@ -10,7 +10,7 @@ import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } f
 import { lockOf } from "../wire/commands.js";
 import { errorOf } from "../wire/errors.js";
 import { leaseMsOf, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
-import { valueOf } from "../wire/runs.js";
+import { runValueOf, valueOf } from "../wire/runs.js";
 import { msWithUnit } from "../wire/times.js";
 import { refuse } from "../wire/values.js";
 import type { RunHandler } from "./runs.js";
@@ -49,7 +49,7 @@ export const beatTask: RunHandler = async (exchange, service) => {
 
 export const completeTask: RunHandler = async (exchange, service) => {
   const { Lock, Output } = await neededBodyOf(exchange, "CompleteBody");
-  return end(exchange, service, Lock, { kind: "complete", output: valueOf(Output, "Output") });
+  return end(exchange, service, Lock, { kind: "complete", output: runValueOf(Output, "Output") });
 };
 
 export const failTask: RunHandler = async (exchange, service) => {

@@ -15,6 +15,7 @@ import { clamp, oneOf, ranges } from "./query.js";
 import { instantMs, msWithUnit } from "./times.js";
 import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
+import { valueDepthMax } from "../../protocol/large-values.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { RunNeed } from "../../protocol/requests.js";
 import { acceptedMax, objectionToPlan, type RepairRequest, type RepairVerb } from "../../runs/format/repair.js";
@@ -29,7 +30,7 @@ export function startOf(body: BodyOf<"StartBody">): Start {
   if (Callback?.Retry?.For != null) msWithUnit(Callback.Retry.For, "Callback.Retry.For");
   if (timeoutMs === 0) refuse("Timeout must be above 0. Leave it out for a run without a time limit.");
   return {
-    Input: valueOf(body.Input, "Input"),
+    Input: (body.Code == null ? runValueOf : valueOf)(body.Input, "Input"),
     CodeVersion: versionOf(body.CodeVersion),
     Activity: textOf(body.Activity, "Activity"),
     StartAt: StartAt == null ? undefined : instantMs(StartAt, "StartAt"),
@@ -63,7 +64,7 @@ export function storedSignalOf({
   if (headers === undefined) throw new SlctError("too_large", `Headers have at most ${headersLengthMax} characters.`);
   const code = objectOf(Code, "Code") as Pick<StoredSignal, "dates"> | undefined;
   const origin = code ? present({ dates: code.dates }) : ({ raw: "outside" } as const);
-  return { value: valueOf(Data, "Data") ?? null, ...origin, ...headers };
+  return { value: (code ? valueOf : runValueOf)(Data, "Data") ?? null, ...origin, ...headers };
 }
 
 export function forkOf({ ID, From, CodeVersion, Force, IfPlan }: BodyOf<"ForkBody">): ForkOptions {
@@ -106,7 +107,7 @@ function acceptedOf(names: readonly string[] | undefined): string[] | undefined 
 function outcomeOf(body: RepairBody): Completion {
   const stored = objectOf(body.Stored, "Stored") as Completion | undefined;
   if (stored && ("error" in stored ? typeof stored.error?.message === "string" : "value" in stored)) return stored;
-  const value = valueOf(body.Value, "Value");
+  const value = runValueOf(body.Value, "Value");
   const error = valueOf(body.Error, "Error") ?? null;
   if (error === null && value !== undefined) return { value };
   if (error === null || value != null)
@@ -217,4 +218,19 @@ function isExact(value: number, written: string): boolean {
 /** The significant digits of a number. */
 function digitsOf(number: string): string {
   return /[1-9](\d*[1-9])?/.exec(number.replace(/e.*|\./g, ""))?.[0] ?? "";
+}
+
+/**
+ * A value that a run stores. A deeper one would fit into this body, but not into the commits of the run. An SDK, which
+ * sends `Code`, has checked its value before it has wrapped it.
+ */
+export function runValueOf(raw: unknown, where: string): Json | undefined {
+  const value = valueOf(raw, where);
+  if (!isDeeper(value, valueDepthMax)) return value;
+  throw new SlctError("too_deep", `${where} has more than ${valueDepthMax} levels.`);
+}
+
+function isDeeper(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return levels === 0 || Object.values(value).some((part) => isDeeper(part, levels - 1));
 }

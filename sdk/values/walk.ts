@@ -4,14 +4,14 @@
  *
  * As in JSON, an object loses its methods and its fields that are `undefined`, and `toJSON` is called.
  */
+import { valueDepthMax } from "../../protocol/large-values.js";
 import { isSpecial, lostName } from "../../protocol/forms.js";
 import { isBytes } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
 import { toBase64 } from "./bytes.js";
 import { hasHiddenState, isPlainObject, kindOf, registry } from "./classes.js";
 
-/** The service takes 64 levels in a request. A run needs some of them around its values. */
-export const depthMax = 58;
+export const depthMax = valueDepthMax;
 
 export interface Rules {
   /** The most levels of the JSON. */

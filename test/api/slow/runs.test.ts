@@ -81,6 +81,16 @@ describe("one run", () => {
     expect([statuses, done]).toEqual([[201, 200, 409], ["reserve"]]);
   });
 
+  test.each([
+    [58, 201],
+    [59, 400],
+  ])("with an input of %i levels gets %i, as in the SDK", async (levels, status) => {
+    const deep = "[".repeat(levels) + "]".repeat(levels);
+    expect((await ask(`PUT ${run("deep/1")}`, `{"Input":${deep}}`)).status).toBe(status);
+    const told = await ask(`POST ${run("deep/1")}/tell`, `{"Inbox":"go","Data":${deep}}`);
+    expect(told.body.detail).toBe(status === 400 ? "Data has more than 58 levels." : undefined);
+  });
+
   test("can be a task, and start later", async () => {
     await change(`PUT ${run("math/1")}`, { Activity: "double", Input: 21, StartAt: cluster.time.now() + 60_000 });
     expect(await read("math/1")).toMatchObject({ Status: "waiting", Activity: "double", Input: 21 });
