@@ -3,6 +3,7 @@
  */
 import { SlctError, type ErrorCode } from "../protocol/errors.js";
 import { InvariantError } from "../protocol/frozen/invariant.js";
+import { addressOf } from "./wire/addresses.js";
 import type { Api, Exchange, Reply } from "./exchange.js";
 import { HttpRefusal } from "./problem.js";
 
@@ -12,10 +13,7 @@ export function audit({ api, caller, req }: Exchange, { headers, changed }: Repl
   const { method, url, socket } = req;
   const path = url?.split("?", 1)[0];
   const index = Number(headers?.["Slct-Index"]);
-  api.logger.info(
-    { event: "change", token: caller.name, address: socket.remoteAddress, method, path, index },
-    "change",
-  );
+  api.logger.info({ event: "change", token: caller.name, address: addressOf(socket), method, path, index }, "change");
 }
 
 /**

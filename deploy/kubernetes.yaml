@@ -29,9 +29,11 @@ metadata: { name: slct }
 spec:
   serviceName: slct-peers
   replicas: 3
-  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  # The first pod cannot become ready alone.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # A rolling update may delete a pod while another one is down, and it ignores the disruption budget.
+  # So you replace the pods yourself, with the loop in docs/production.md.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: slct } }
   template:
     metadata: { labels: { app: slct } }

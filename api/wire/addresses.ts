@@ -19,3 +19,8 @@ export function baseUrl(text: string): string | undefined {
 export function urlHost(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
+
+/** The address of a client. A port for both families reports one of IPv4 as `::ffff:10.0.0.1`. */
+export function addressOf({ remoteAddress }: { readonly remoteAddress?: string | undefined }): string | undefined {
+  return remoteAddress?.replace(/^::ffff:(?=\d+\.)/, "");
+}

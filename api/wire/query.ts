@@ -6,6 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { nearest } from "../../protocol/near.js";
 import { present } from "../../protocol/frozen/present.js";
 import { readServes, servesLengthMax } from "../../protocol/serves.js";
+import { addressOf } from "./addresses.js";
 import { afterMs, instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";
 import { noVersion, type Preconditions } from "./commands.js";
@@ -202,7 +203,7 @@ export function preconditionsOf(req: Asked): Preconditions {
 /** The name of a client that asks for a state: the header `Slct-Worker` in UTF-8, or else its address. */
 export function workerOf(req: Asked): string {
   const name = textHeader(req, "slct-worker", workerLengthMax);
-  return name === undefined ? (req.socket.remoteAddress ?? "a client") : Buffer.from(name, "latin1").toString();
+  return name === undefined ? (addressOf(req.socket) ?? "a client") : Buffer.from(name, "latin1").toString();
 }
 
 /** The name of the worker, for requests in which an address cannot stand for it. */

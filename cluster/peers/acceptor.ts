@@ -8,6 +8,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { NodeId } from "../../raft/types.js";
+import { listeningHost } from "./dialer.js";
 import { decodeFrame } from "./frame-decoder.js";
 import { FrameParser } from "./frame-parser.js";
 import { FrameError } from "./msgpack-reader.js";
@@ -110,7 +111,7 @@ export class Acceptor {
   listen(address: { readonly host: string; readonly port: number }): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen(address.port, address.host, () => {
+      this.#server.listen(address.port, listeningHost(address.host), () => {
         this.#server.off("error", reject);
         const bound = this.#server.address();
         resolve(typeof bound === "object" && bound !== null ? bound.port : address.port);

@@ -44,3 +44,8 @@ export function splitHostPort(address: string): { readonly host: string; readonl
   const colon = address.lastIndexOf(":");
   return { host: address.slice(0, colon).replace(/^\[(.*)\]$/, "$1"), port: Number(address.slice(colon + 1)) };
 }
+
+/** The host for `listen`. Without one, Node.js takes `::` for both families, or `0.0.0.0` on a machine without IPv6. */
+export function listeningHost(host: string | undefined): string | undefined {
+  return host === "::" ? undefined : host;
+}

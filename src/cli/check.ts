@@ -20,6 +20,7 @@ import type { ObjectStore } from "../../cluster/object-store/store.js";
 import { parseConfig } from "../node/config.js";
 import { readCertificate, readPeerKeys, readTokens, type Reader } from "../node/files.js";
 import { withMountChecks } from "../node/mounted-folders.js";
+import { listeningHost } from "../../cluster/peers/dialer.js";
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
@@ -174,7 +175,7 @@ async function checkPort(address: string, node: NodeConfig): Promise<string> {
   const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
   const server = createServer((socket) => socket.destroy()).unref();
   try {
-    await once(server.listen(Number(port), host), "listening");
+    await once(server.listen(Number(port), listeningHost(host)), "listening");
   } catch (error) {
     const isInUse = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
     if (isInUse && (await seemsToRun(node))) throw new Warning(`${address} is in use, probably by this node`);

@@ -140,7 +140,7 @@ function variablesOf({ id, peer, api }: Address): Variables {
   const isSecure = protocol === "https:";
   return {
     SLCT_ID: id,
-    SLCT_HOST: listening(hostname),
+    SLCT_HOST: listening(hostname).replace("[::]", "::"),
     SLCT_PORT: port || (isSecure ? "443" : "80"),
     SLCT_PEER_LISTEN: peer.replace(/.*(?=:)/, listening),
     SLCT_ENDPOINTS: api,
@@ -148,9 +148,9 @@ function variablesOf({ id, peer, api }: Address): Variables {
   };
 }
 
-/** Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses. */
+/** Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses, of both families. */
 function listening(host: string): string {
-  return isIP(host) || host.startsWith("[") || host === "localhost" ? host : "0.0.0.0";
+  return isIP(host) || host.startsWith("[") || host === "localhost" ? host : "[::]";
 }
 
 /** For shells and systemd. Docker would keep the quotes, so they are used only if necessary. */

@@ -66,7 +66,11 @@ export const options = {
     about:
       "whether a node with a key file admits nodes without the key. Give `allow` only while you add a key to a cluster",
   }),
-  host: text({ default: "127.0.0.1", unit: "host", about: "address that the API listens on" }),
+  host: text({
+    default: "127.0.0.1",
+    unit: "host",
+    about: "address that the API listens on. `::` means all addresses, of IPv4 and IPv6",
+  }),
   port: integer("port", { default: 8081, min: 0, max: 65_535, about: "port of the API; 0: any free port" }),
   allowHost: list({
     item: hostName,

@@ -10,6 +10,7 @@ import { Drain } from "../../api/http/drain.js";
 import { createServer, type ApiOptions } from "../../api/server.js";
 import { Sessions } from "../../api/sessions/sessions.js";
 import type { Node } from "../../cluster/node.js";
+import { listeningHost } from "../../cluster/peers/dialer.js";
 import { Acceptors } from "./acceptors.js";
 import type { ApiConfig } from "./config.js";
 import type { Credentials } from "./credentials.js";
@@ -51,7 +52,7 @@ export async function serveApi(
   const acceptors = new Acceptors(server, (err) =>
     logger.warn({ event: "acceptors", err }, "new connections may wait for long while this node is busy"),
   );
-  server.listen(port, host);
+  server.listen(port, listeningHost(host));
   await once(server, "listening");
   return {
     port: (server.address() as AddressInfo).port,

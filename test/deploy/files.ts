@@ -31,7 +31,6 @@ export function manifestsIn(yaml: string): Manifest[] {
 export function withHttps(name: string, caFile: string): string {
   return shipped(name)
     .replace(/^( +)#https /gm, "$1")
-    .replaceAll("proxy_pass http:", "proxy_pass https:")
     .replaceAll("/etc/slct/ca.pem", caFile);
 }
 

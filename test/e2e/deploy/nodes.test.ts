@@ -12,6 +12,7 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
+import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { expect, test } from "vitest";
@@ -19,6 +20,7 @@ import { parse } from "yaml";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { background, run, scratch, shipped } from "../../deploy/files.js";
+import { waitFor } from "../harness.js";
 
 interface Launch {
   readonly command: readonly string[];
@@ -133,6 +135,27 @@ test("nodes of systemd, Compose and Kubernetes form a cluster, and pass their pr
   await healthCheck();
   await nodes[1]?.kill();
   await expect(healthCheck()).rejects.toMatchObject({ code: 1 });
+});
+
+test("a node with a name listens on both families, and the image starts no node without protection", async () => {
+  const { cwd, env } = machine();
+  await run("slct", ["init", "slct-0.slct-peers"], { cwd, env });
+  const settings = variablesIn(join(cwd, "n1/slct.env"));
+  expect([settings["SLCT_HOST"], settings["SLCT_PEER_LISTEN"], imageVariables["SLCT_HOST"]]).toEqual([
+    "::",
+    "[::]:7001",
+    "::",
+  ]);
+
+  const port = await freeRun(2);
+  const own = { SLCT_ID: "n1", SLCT_CLUSTER_ID: "c", SLCT_CALLBACK_SLOTS: "0", SLCT_DATA_DIR: join(cwd, "data") };
+  const options = { cwd, env: { ...env, ...imageVariables, ...own, SLCT_PORT: `${port}` } };
+  await expect(run("slct", ["serve"], options)).rejects.toMatchObject({ code: 78 });
+  background(["slct", "serve", "--tokens-file", "n1/tokens"], options);
+  const [program = "", ...args] = instruction("  CMD");
+  await waitFor("the health check", () => run(program, args, options).catch(() => false));
+  const hasIPv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
+  expect((await fetch(`http://${hasIPv6 ? "[::1]" : "127.0.0.1"}:${port}/healthz`)).status).toBe(200);
 });
 
 test("the cron job deletes old backups only after it has made a new one", async () => {
