@@ -2,7 +2,8 @@
  * Applies entries to a store that no node runs on, and saves the result as a backup. A rescue takes the entries from
  * the log of a stopped node, and a restore from a continuous backup.
  */
-import { writeFile } from "node:fs/promises";
+import { createWriteStream } from "node:fs";
+import { pipeline } from "node:stream/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Entry } from "../raft/types.js";
 import { VersionedMachine } from "../migrations/machine.js";
@@ -58,7 +59,10 @@ export async function saveArchive(
 ): Promise<void> {
   const view = await store.readView();
   try {
-    await writeFile(file, writeArchive(view, snapshotHeader(view, cluster)), { mode: 0o600, flush: true });
+    await pipeline(
+      writeArchive(view, snapshotHeader(view, cluster)),
+      createWriteStream(file, { mode: 0o600, flush: true }),
+    );
   } finally {
     await view.close();
   }

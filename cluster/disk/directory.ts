@@ -5,10 +5,11 @@
  * Windows flushes only files that are open for writing, so no directory. NTFS writes changes of names to its journal in
  * order, and the next flush of the file makes them durable.
  */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, fsync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { mkdir, open, rename } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { promisify } from "node:util";
 import { failpoint } from "../failpoint.js";
 import { isMissing } from "./storage-error.js";
 
@@ -28,6 +29,11 @@ export async function makeDirectory(path: string): Promise<void> {
   for (let dir = resolve(path); dir !== top; dir = dirname(dir)) await syncDirectory(dirname(dir));
 }
 
+/** Yarn's Plug'n'Play replaces the class `FileHandle` by one whose `sync` throws. */
+export function syncHandle({ fd }: { readonly fd: number }): Promise<void> {
+  return promisify(fsync)(fd);
+}
+
 /** Makes the names in `path` durable. */
 export async function syncDirectory(path: string): Promise<void> {
   if (!isWindows()) await sync(path, "r");
@@ -36,7 +42,7 @@ export async function syncDirectory(path: string): Promise<void> {
 async function sync(path: string, flags: string): Promise<void> {
   const handle = await open(path, flags);
   try {
-    await handle.sync();
+    await syncHandle(handle);
   } finally {
     await handle.close();
   }
@@ -93,7 +99,7 @@ export async function replaceFileLater(file: string, text: string): Promise<void
   const handle = await open(temporary, "w", 0o600);
   try {
     await handle.writeFile(text);
-    await handle.sync();
+    await syncHandle(handle);
   } finally {
     await handle.close();
   }

@@ -7,7 +7,7 @@
 import { close, constants, fdatasync, fstatSync, openSync, readSync } from "node:fs";
 import { open, readdir, rm } from "node:fs/promises";
 import { promisify } from "node:util";
-import { move, syncDirectory } from "../disk/directory.js";
+import { move, syncDirectory, syncHandle } from "../disk/directory.js";
 import { lockDirectory, type DirectoryLock } from "../disk/lock.js";
 import { writeAll } from "../disk/write.js";
 
@@ -53,7 +53,7 @@ export const diskFiles: Files = {
         const { bytesWritten } = await file.write(zeros, 0, Math.min(zeros.length, bytes - at), at);
         at += bytesWritten;
       }
-      await file.sync();
+      await syncHandle(file);
     } finally {
       await file.close();
     }

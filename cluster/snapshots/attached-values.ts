@@ -9,6 +9,7 @@ import { createReadStream } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
 import { Readable } from "node:stream";
 import type { Download } from "../object-store/store.js";
+import { syncHandle } from "../disk/directory.js";
 import { isMissing } from "../disk/storage-error.js";
 import { ArchiveError } from "./archive-format.js";
 
@@ -85,7 +86,7 @@ export async function attachValues<T>(file: string, fill: (attach: Attach) => Pr
       rows.push([key, offset, await append(handle, offset, chunks)]);
     });
     if (rows.length > 0) await handle.appendFile(endOf(rows, archiveBytes));
-    await handle.sync();
+    await syncHandle(handle);
     return result;
   } finally {
     await handle.close();

@@ -1,12 +1,12 @@
 /**
  * `slct backup` and `slct restore`. After an error, neither leaves a file behind.
  */
-import { existsSync, statSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { createWriteStream, existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { resolve } from "node:path";
 import { releaseCommand } from "../../protocol/holds.js";
 import { quoted } from "./suggestions.js";
+import { pipeline } from "node:stream/promises";
 import { readContents, type Contents } from "../../cluster/backup-contents.js";
 import { move, syncDirectory } from "../../cluster/disk/directory.js";
 import { withScratch } from "../../cluster/disk/scratch.js";
@@ -165,7 +165,7 @@ async function download({ out, requester, signal }: Shell, file: string, stale?:
   for (let tries = 0; tries < downloadsMax; tries++) {
     try {
       const { body } = await requester.transport.open({ method: "GET", ...call, signal });
-      return await writeFile(file, body ?? "", { mode: 0o600, flush: true });
+      return await pipeline(body ?? [], createWriteStream(file, { mode: 0o600, flush: true }));
     } catch (error) {
       if (error instanceof SlctError && error.code === "no_leader")
         throw new Unfinished(error, `Or add --stale. ${rescueHint}`);

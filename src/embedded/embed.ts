@@ -59,7 +59,7 @@ export interface Embedded {
  * The node listens on 127.0.0.1, at a free port that it keeps for later starts. It refuses options for clusters, such
  * as `host`, `members` and `tlsCert`. Callbacks are off until you give `callbackSecrets`. Large values go into
  * `large-values` in the folder, unless you give `valuesTo`. The node gets the environment of the program, without
- * `SLCT_*` variables and `NODE_OPTIONS`. It logs to `node.log`, and rotates that file at 4 MiB.
+ * `SLCT_*` variables and `NODE_OPTIONS`, except for the loaders of Yarn. It logs to `node.log`, and rotates that file at 4 MiB.
  *
  * - If the node is killed, calls are retried, so they only take longer. If a restart fails, the program gets a warning
  *   and tries again. `embed` waits at most 60 seconds for a node.

@@ -23,11 +23,14 @@ export function rotateLog(file: string): void {
   }
 }
 
-/** The last line behind `offset`, for people. Undefined if there is none. */
+/** The last line behind `offset`, or the error of a crash, for people. Undefined if there is none. */
 export function lastLine(file: string, offset: number): string | undefined {
   const log = statSync(file, { throwIfNoEntry: false }) ? readFileSync(file) : Buffer.alloc(0);
   const written = log.subarray(offset <= log.length ? offset : 0).toString();
-  const line = written.trimEnd().split("\n").at(-1)?.trim();
+  const lines = written.trimEnd().split("\n");
+  // After an uncaught error, Node.js prints the error, its stack, and then its own version.
+  const isCrash = /^Node\.js v\d/.test(lines.at(-1) ?? "");
+  const line = ((isCrash && lines.findLast((one) => /^\w*Error\b/.test(one))) || lines.at(-1))?.trim();
   if (!line) return undefined;
   try {
     const { msg, err } = JSON.parse(line) as { msg?: string; err?: { message?: string } };

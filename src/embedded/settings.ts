@@ -102,6 +102,10 @@ export function hasBucket(settings: Settings): boolean {
 /** Variables for clients, and those with which debuggers, loaders, `node --watch` and `node:cluster` take over a process. */
 const ofProgram = /^(SLCT_|NODE_(OPTIONS|CHANNEL_\w+|UNIQUE_ID|V8_COVERAGE)$|WATCH_REPORT_DEPENDENCIES$)/;
 
+/** Under Plug'n'Play, a process finds its packages only with these options. Yarn quotes a path that has spaces. */
+const ofYarn =
+  /--(require|import|(experimental-)?loader)[ =]("[^"]*\.pnp\.(loader\.m|c)?js"|\S*\.pnp\.(loader\.m|c)?js)/g;
+
 /** The node has another working directory, because that of the program may be deleted with its deployment. */
 const ofPath = /^(AWS_\w+_FILE|NODE_EXTRA_CA_CERTS|SSL_CERT_FILE)$/;
 
@@ -110,5 +114,6 @@ export function environmentOf(settings: Settings, env: Environment): Environment
   const passed: Record<string, string | undefined> = {};
   for (const [name, value] of Object.entries(env))
     if (!ofProgram.test(name)) passed[name] = value && ofPath.test(name) ? resolve(value) : value;
-  return { ...passed, ...settings };
+  const loaders = env["NODE_OPTIONS"]?.match(ofYarn)?.join(" ");
+  return { ...passed, ...(loaders && { NODE_OPTIONS: loaders }), ...settings };
 }

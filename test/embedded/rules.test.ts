@@ -11,7 +11,7 @@ import { fingerprintOf, type Recipe } from "../../src/embedded/fingerprint.js";
 import { isEmbedded, problemOf } from "../../src/embedded/folder.js";
 import { lastLine } from "../../src/embedded/log-file.js";
 import { newEmbeddedNode } from "../../src/embedded/new-node.js";
-import { settingsOf, type Settings } from "../../src/embedded/settings.js";
+import { environmentOf, settingsOf, type Settings } from "../../src/embedded/settings.js";
 import { isWanted } from "../../src/embedded/users.js";
 
 function folderWith(files: Readonly<Record<string, string>> = {}): string {
@@ -159,6 +159,21 @@ test.each([
   ["old\nthe configuration is wrong:\n  --port is missing\n", "--port is missing"],
   [`old\n{"msg":"fatal: the node stops","err":{"message":"no space left"}}\n`, "no space left"],
   [`old\n{"msg":"a file is missing"}\n`, "a file is missing"],
+  [
+    "old\n  throw x;\n\nError [ERR_X]: no package\n    at f (a.js:1:1)\n\nNode.js v26.0.0\n",
+    "Error [ERR_X]: no package",
+  ],
 ])("the last new line of the log %j is %j", (log, line) => {
   expect(lastLine(join(folderWith({ log }), "log"), "old\n".length)).toBe(line);
+});
+
+test.each([
+  ["--inspect --import tsx", undefined],
+  ["--require /app/.pnp.cjs --import tsx", "--require /app/.pnp.cjs"],
+  [
+    '--inspect --require "/a b/.pnp.cjs" --experimental-loader file:///a%20b/.pnp.loader.mjs',
+    '--require "/a b/.pnp.cjs" --experimental-loader file:///a%20b/.pnp.loader.mjs',
+  ],
+])("of the NODE_OPTIONS %j, a node gets %j", (NODE_OPTIONS, kept) => {
+  expect(environmentOf({}, { NODE_OPTIONS })["NODE_OPTIONS"]).toBe(kept);
 });

@@ -2,8 +2,9 @@
  * The calls that a folder makes to its file system, in this process or in a child process. Each does a bounded amount of
  * work, so that a slow disk can be told from one that hangs.
  */
-import type { MakeDirectoryOptions } from "node:fs";
+import { fsync, type MakeDirectoryOptions } from "node:fs";
 import * as fs from "node:fs/promises";
+import { promisify } from "node:util";
 import { SideProcess, type Target } from "../../side-process.js";
 
 export interface Files {
@@ -61,9 +62,10 @@ export const ownFiles: Files = {
     const file = await fs.open(path, flags, mode);
     return {
       stat: () => file.stat().then(withKind),
-      read: (bytesMax) => file.read(Buffer.alloc(bytesMax)).then(bytesOf),
+      read: (bytesMax) => file.read(Buffer.alloc(bytesMax), 0, bytesMax, null).then(bytesOf),
       append: (bytes) => file.writeFile(bytes),
-      sync: () => file.sync(),
+      // Under Yarn's Plug'n'Play, `file.sync` throws.
+      sync: () => promisify(fsync)(file.fd),
       close: () => file.close(),
     };
   },

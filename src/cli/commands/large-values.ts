@@ -1,8 +1,9 @@
 /**
  * `slct value get` and `slct value sweep`: the store for large values.
  */
-import { statSync } from "node:fs";
-import { rename, rm, writeFile } from "node:fs/promises";
+import { createWriteStream, statSync } from "node:fs";
+import { rename, rm } from "node:fs/promises";
+import { pipeline } from "node:stream/promises";
 import { buffer } from "node:stream/consumers";
 import type { Command } from "@commander-js/extra-typings";
 import { isBytes, type SweepOut, type ValueCountOut } from "../../../protocol/large-values.js";
@@ -77,7 +78,7 @@ async function print({ out }: Shell, content: Chunks): Promise<void> {
 async function save(file: string, content: Chunks): Promise<void> {
   const partial = `${file}.${randomHex(4)}.partial`;
   try {
-    await writeFile(partial, content, { mode: 0o600 });
+    await pipeline(content, createWriteStream(partial, { mode: 0o600 }));
     await rename(partial, file);
   } finally {
     await rm(partial, { force: true });
