@@ -45,6 +45,8 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * - `inbox approve` is a child of the run, with a link to the sender.
  * - `end order` and `pause order` are children of the run, with the error if there is one.
  *
+ * A span with an error has `error.type`: the code of the error, or else its name.
+ *
  * A run can outlive every worker, so the spans of a run, a pause and an end have no duration. A crash, a pause or a
  * compensation can repeat a span. The polls and writes of the worker are not traced, but the requests of your steps are.
  * Those of a client are traced only with `batch: false`, because they otherwise share one connection.
@@ -116,7 +118,8 @@ async function within(span: Span, parent: Context, next: () => Promise<unknown>)
 }
 
 function failed(span: Span, error: unknown): Span {
-  const { message } = writeError(error);
+  const { message, code } = writeError(error);
+  span.setAttribute("error.type", code ?? (error instanceof Error ? error.name : "_OTHER"));
   span.recordException(error instanceof Error ? error : message);
   return span.setStatus({ code: SpanStatusCode.ERROR, message });
 }

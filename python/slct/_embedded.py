@@ -215,10 +215,13 @@ class _Keeper:
     def __init__(self, command: Sequence[str], options: str) -> None:
         pipe = subprocess.PIPE
         env = {**os.environ, "SLCT_EMBED_FOLLOW": "yes"}
+        # In a session or group of its own it does not get the Ctrl-C of the program, whose workers can then finish.
+        apart: dict[str, Any] = {"start_new_session": True}
+        if sys.platform == "win32":
+            apart = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
         try:
-            # In a session of its own it does not get the Ctrl-C of the program, whose workers can then finish.
             self._process = subprocess.Popen(
-                command, bufsize=0, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, start_new_session=True, env=env
+                command, bufsize=0, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, env=env, **apart
             )
         except OSError as error:
             raise SlctError("unreachable", f"`{shlex.join(command)}` cannot be run: {error}. {_HELP}") from None

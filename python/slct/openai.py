@@ -165,6 +165,9 @@ class Durable(agents.Model):
         except agents.UserError as error:
             raise Failure(error.message, "model") from error
         except Exception as error:
+            # Later releases of the SDK raise this for a response that a limit or a filter has cut. A retry is cut too.
+            if isinstance(error, agents.ModelBehaviorError) and "`response.incomplete`" in error.message:
+                raise Failure(error.message[:MESSAGE_LENGTH_MAX], "model") from error
             if not isinstance(status := getattr(error, "status_code", None), int):
                 raise
             raise _status_error(error, status) from None

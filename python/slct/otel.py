@@ -146,4 +146,6 @@ def _within(span: trace.Span, parent: context.Context) -> Iterator[None]:
 
 def _record(span: trace.Span, error: BaseException) -> None:
     span.record_exception(error)
-    span.set_status(trace.Status(trace.StatusCode.ERROR, describe(error)[1]))
+    code, message = describe(error)
+    span.set_attribute("error.type", code)
+    span.set_status(trace.Status(trace.StatusCode.ERROR, message))

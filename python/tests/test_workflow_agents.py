@@ -256,6 +256,17 @@ def test_only_passing_errors_are_retried(start, provider, answer, code, attempts
     assert ("sk-secret" in failure.message) == (code not in ("401", "model"))
 
 
+def test_an_incomplete_response_is_not_retried(start):
+    calls = []
+
+    def cut():
+        calls.append(True)
+        raise agents.ModelBehaviorError("Responses stream ended with terminal event `response.incomplete`.")
+
+    model = Durable(Scripted(on_call=cut), retry=QUICK)
+    assert (failure_of(start(running_of(Agent(name="agent", model=model)))).code, len(calls)) == ("model", 1)
+
+
 def test_retry_after_sets_the_pause(start, provider):
     provider.script += [(429, {"retry-after": "1800"})]
     run = start(running_of(Agent(name="agent", model=Durable("some-model"))))

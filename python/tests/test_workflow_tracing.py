@@ -110,7 +110,7 @@ def test_a_run_has_one_trace_across_both_languages(cluster, work, name):
     assert [link.context.span_id for link in named("inbox go")[0].links] == [named("tell order")[0].context.span_id]
     attempts = [(dict(span.attributes), span.status.description) for span in named("step pack")]
     assert attempts == [
-        ({"slct.run.id": run.id, "slct.attempt": 1}, "refused"),
+        ({"slct.run.id": run.id, "slct.attempt": 1, "error.type": "ConnectionError"}, "refused"),
         ({"slct.run.id": run.id, "slct.attempt": 2}, None),
     ]
 

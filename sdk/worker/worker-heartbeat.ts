@@ -23,13 +23,14 @@ interface HeartbeatThread {
 }
 
 const beginMsMax = 1000;
+const noHeartbeats = "this worker sends no heartbeats: after a crash its runs wait for the end of their lease";
 const source = `(${workerHeartbeatThread.toString()})()`;
 
-/** The workers that send heartbeats, each with the function that resolves its `begun`. */
-const beating = new Map<string, () => void>();
+/** The workers that send heartbeats, each with the function that takes its reports. */
+const beating = new Map<string, (failure?: string) => void>();
 let heartbeatThread: HeartbeatThread | undefined;
 
-/** @param warn is called if the heartbeat thread fails */
+/** @param warn is called if the heartbeat thread fails, or cannot reach the nodes that the client reaches */
 export function startWorkerHeartbeat(
   client: Client,
   worker: string,
@@ -46,7 +47,10 @@ export function startWorkerHeartbeat(
   };
   aim();
   const stopFollowing = onMove(client, aim);
-  const begun = new Promise<void>((resolve) => beating.set(worker, resolve));
+  const onFailure = failureJudge(client, warn);
+  const begun = new Promise<void>((resolve) =>
+    beating.set(worker, (failure) => (failure === undefined ? resolve() : onFailure(failure))),
+  );
   const onBegun = () => beating.get(worker)?.();
   const stop = () => {
     onBegun();
@@ -61,16 +65,37 @@ export function startWorkerHeartbeat(
   return { begun: begun.then(cancelTimer), stop };
 }
 
+/**
+ * Warns once if heartbeats still fail after the client has reached a node. The thread has neither the dispatcher of the
+ * program nor its certificates. A heartbeat from this thread would stop in a long step, and the worker would count as dead.
+ */
+function failureJudge(client: Client, warn: (message: string) => void): (failure: string) => void {
+  let state: "unknown" | "reachable" | "warned" = "unknown";
+  return (failure) => {
+    if (state === "reachable") {
+      const advice = "Give a proxy in NODE_USE_ENV_PROXY and HTTPS_PROXY, and an authority in NODE_EXTRA_CA_CERTS";
+      warn(`${noHeartbeats} (${failure}). ${advice}`);
+      state = "warned";
+    }
+    if (state === "warned") return;
+    client.health({ ready: true, retry: false, timeoutMs: beginMsMax }).then(
+      () => (state = state === "unknown" ? "reachable" : state),
+      () => undefined,
+    );
+  };
+}
+
 function startHeartbeatThread(warn: (message: string) => void): HeartbeatThread | undefined {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
-  const onError = (error: unknown) =>
-    warn(`this worker sends no heartbeats: after a crash its runs wait for the end of their lease (${String(error)})`);
+  const onError = (error: unknown) => warn(`${noHeartbeats} (${String(error)})`);
   try {
     const workerThreads = process?.getBuiltinModule?.("worker_threads");
     // The heartbeat thread does not need the loaders and tracers of the program.
     const env = { ...process?.env, NODE_OPTIONS: "" };
     const started = workerThreads && new workerThreads.Worker(source, { eval: true, execArgv: [], env });
-    started?.on("error", onError).on("message", (worker: string) => beating.get(worker)?.());
+    started
+      ?.on("error", onError)
+      .on("message", ([worker, failure]: [string, string?]) => beating.get(worker)?.(failure));
     started?.unref();
     return started;
   } catch (error) {
@@ -79,8 +104,8 @@ function startHeartbeatThread(warn: (message: string) => void): HeartbeatThread 
 }
 
 /**
- * Begins the heartbeats of a worker, or ends them if it has no target. The heartbeat thread sends `worker` back when a
- * node has responded.
+ * Begins the heartbeats of a worker, or ends them if it has no target. The heartbeat thread sends `[worker]` back when a
+ * node has responded. Until a heartbeat has succeeded, it sends `[worker, failure]` every few seconds.
  */
 interface WorkerHeartbeatOrder {
   readonly worker: string;
@@ -95,6 +120,7 @@ interface WorkerHeartbeatOrder {
 function workerHeartbeatThread(): void {
   const everyMs = 1000;
   const responseMsMax = 5000;
+  const failuresPerReport = 5;
   const { process } = globalThis;
   const { parentPort } = process.getBuiltinModule("worker_threads");
   const timers = new Map<string, ReturnType<typeof setInterval>>();
@@ -108,6 +134,8 @@ function workerHeartbeatThread(): void {
     const headers = { ...target.headers };
     let at = -1;
     let isFirst = true;
+    /** Undefined after the first success. */
+    let failures: number | undefined = 0;
     /**
      * The node that responded last. Each heartbeat clears it, so a node that is silent or refuses does not get the next
      * one.
@@ -124,6 +152,9 @@ function workerHeartbeatThread(): void {
           // The last token stays, and the client reports the file if a node refuses that token.
         }
       },
+      fail(reason: string): void {
+        if (failures !== undefined && ++failures % failuresPerReport === 0) parentPort.postMessage([worker, reason]);
+      },
       send(triesLeft: number): void {
         if (tokenFile !== undefined) workerHeartbeat.readToken(tokenFile);
         at = responding ?? (at + 1) % endpoints.length;
@@ -134,11 +165,17 @@ function workerHeartbeatThread(): void {
         const signal = AbortSignal.timeout(responseMsMax);
         const agent = isDirect ? directAgent : undefined;
         const request = http.request(url, { method: "POST", headers, signal, agent }, (response) => {
-          if (response.resume().statusCode === 200) responding = own;
-          if (isFirst) parentPort.postMessage(worker);
+          if (response.resume().statusCode === 200) {
+            responding = own;
+            failures = undefined;
+          } else workerHeartbeat.fail(`HTTP ${response.statusCode}`);
+          if (isFirst) parentPort.postMessage([worker]);
           isFirst = false;
         });
-        request.end().on("error", () => !signal.aborted && triesLeft > 1 && workerHeartbeat.send(triesLeft - 1));
+        request.end().on("error", ({ message, code }: NodeJS.ErrnoException) => {
+          if (!signal.aborted && triesLeft > 1) workerHeartbeat.send(triesLeft - 1);
+          else workerHeartbeat.fail(message || String(code));
+        });
       },
     };
     timers.set(

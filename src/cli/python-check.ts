@@ -12,9 +12,12 @@ export interface PythonCheck extends Pick<CheckOptions, "client" | "types" | "ig
   readonly python?: string;
 }
 
+/** A virtual environment on Windows has no `python3`. */
+const usualPython = process.platform === "win32" ? "python" : "python3";
+
 /** @returns the report, or the exit code of Python if it has printed an error in its place. @throws UsageError */
 export async function checkPython(file: string, options: PythonCheck): Promise<CheckReport | number> {
-  const { client, types = [], ignore = [], samples, signal, python = "python3" } = options;
+  const { client, types = [], ignore = [], samples, signal, python = usualPython } = options;
   const { endpoints = [], headers = {}, tokenFile = "" } = targetOf(client) ?? {};
   const words = [
     ...["-m", "slct", "check", file, "--json", `--endpoints=${endpoints.join()}`],

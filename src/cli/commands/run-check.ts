@@ -35,7 +35,10 @@ export function addCheck(run: Command): void {
       "how many completed runs to replay for each version that has open runs (default: 100)",
       whole(0),
     )
-    .option("--python <program>", "the interpreter for a file that ends with .py (default: python3)")
+    .option(
+      "--python <program>",
+      "the interpreter for a file that ends with .py (default: python3; on Windows: python)",
+    )
     .action(
       act(async ({ client, out, signal }, file, { type: types, python, ...flags }, command) => {
         const options = { ...flags, ...(types && { types }), client, signal };

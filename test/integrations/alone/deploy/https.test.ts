@@ -65,6 +65,25 @@ test.runIf(needs("openssl"))(
   },
 );
 
+test.runIf(needs("openssl"))(
+  "a worker warns if only its dispatcher trusts the nodes, so that heartbeats fail",
+  async () => {
+    const { port, caFile } = await startNode();
+    const source = `
+    import { readFileSync } from "node:fs";
+    import { worker, workflow } from "slct/sdk";
+    import { Agent, setGlobalDispatcher } from "undici";
+    setGlobalDispatcher(new Agent({ connect: { ca: readFileSync(${JSON.stringify(caFile)}) } }));
+    const warn = (text) => text.includes("heartbeats") && (console.log(text), process.exit());
+    worker({ workflows: [workflow("idle", { version: 1 }, () => null)], endpoints: "https://127.0.0.1:${port}", warn });`;
+    const { stdout } = await run(process.execPath, ["--input-type=module", "--eval", source], {
+      cwd: projectDir,
+      timeout: 40_000,
+    });
+    expect(stdout).toMatch(/sends no heartbeats.*self-signed certificate.*NODE_EXTRA_CA_CERTS/);
+  },
+);
+
 for (const name of proxies)
   test.runIf(needs("openssl", name))(`${name} passes requests on`, async () => {
     const { dir, port, caFile } = await startNode();

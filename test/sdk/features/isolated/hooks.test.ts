@@ -95,6 +95,7 @@ test("a failure marks its spans", async () => {
   await expect(result()).rejects.toThrow("no");
   const failed = exporter.getFinishedSpans().filter(({ status }) => status.code === SpanStatusCode.ERROR);
   expect(failed.map(({ name }) => name)).toEqual(["step s", "end test"]);
+  expect(failed.map(({ attributes }) => attributes["error.type"])).toEqual(["failed", "failed"]);
 });
 
 const spanNames = () => exporter.getFinishedSpans().map(({ name }) => name);
