@@ -7,6 +7,7 @@ import type * as holds from "../protocol/holds.js";
 import type * as requests from "../protocol/requests.js";
 import type * as runRequests from "../protocol/run-requests.js";
 import type * as responses from "../protocol/responses.js";
+import type * as config from "../protocol/config.js";
 import type { DefinitionsOut } from "../protocol/definitions.js";
 import type { LimitsOut } from "../protocol/limits.js";
 import type * as inspection from "../protocol/inspection.js";
@@ -70,6 +71,7 @@ export interface Bodies {
   readonly MemberBody: requests.MemberBody;
   readonly AddressBody: requests.AddressBody;
   readonly TransferBody: requests.TransferBody;
+  readonly ConfigBody: config.ConfigBody;
   /** What the worker serves: Workflows, Schedules and more. See docs/api/sessions.md. */
   readonly SessionBody: object;
   /** Messages of the worker, each with its kind in Is. See docs/api/sessions.md. */
@@ -146,6 +148,9 @@ export interface Responses {
   readonly Holds: holds.HoldsOut;
   readonly Member: { readonly ID: string; readonly Peer: string; readonly API: string };
   readonly MemberRemoved: { readonly ID: string; readonly Removed: boolean };
+  readonly Settings: config.SettingsOut;
+  readonly Config: config.ConfigOut;
+  readonly ConfigChanged: config.ConfigChangedOut;
   readonly Leader: { readonly Leader: string };
   readonly Alive: { readonly Alive: boolean };
   readonly Ready: { readonly Ready: boolean };

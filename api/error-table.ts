@@ -216,7 +216,7 @@ export const problems = {
     status: 503,
     title: "The store for large values cannot be used",
     meaning:
-      "The store for [large values](runs.md#large-values) is down, is full or refuses the request, or this node has no `--values-to`.",
+      "The store for [large values](runs.md#large-values) is down, is full or refuses the request, the nodes do not share it, or the cluster has none.",
     remedy: "Repair what `detail` names, and try again after `Retry-After`.",
   },
   timeout: {

@@ -6,7 +6,7 @@
 import type { ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
-import type { Committed, Freshness, Node, ValueStore } from "../cluster/node.js";
+import type { Committed, Freshness, Node, SettingsAdmin, ValueStore } from "../cluster/node.js";
 import type { Command } from "../select/command.js";
 import type { Acceptance, EngineResponse, ResponseOf } from "../select/outcome.js";
 import type { Chunk } from "./wire/json-writer.js";
@@ -59,8 +59,10 @@ export interface Api {
   /** Absent if this node runs no host. */
   readonly sessions: Sessions | undefined;
   readonly relay: Relay;
-  /** Absent if this node has no store for large values. */
+  /** Absent in a test cluster without a store for large values. */
   readonly values: ValueStore | undefined;
+  /** Absent in a test cluster. */
+  readonly settings?: SettingsAdmin | undefined;
   readonly transfers: Transfers;
   /** A silent event stream sends a comment this often, so that proxies keep it open. */
   readonly heartbeatMs: number;
@@ -68,6 +70,11 @@ export interface Api {
   readonly backupIdleMs: number;
   /** If this is false, changes get no log line. */
   readonly audits?: boolean | undefined;
+}
+
+/** Undefined if the cluster has no store for large values. @throws SlctError `no_leader` */
+export function valueStoreOf({ values }: Api): ValueStore | undefined {
+  return values?.isOff?.() === true ? undefined : values;
 }
 
 const guardedApis = new WeakMap<Node, Api>();

@@ -61,6 +61,8 @@ export interface ApiOptions {
   readonly memberUrl?: (id: string) => string | undefined;
   /** Default: there is no store for large values. */
   readonly values?: ValueStore | undefined;
+  /** Default: the routes of the settings respond with 404. */
+  readonly settings?: Api["settings"];
   readonly transfers?: Partial<TransferLimits>;
 }
 
@@ -92,6 +94,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
     sessions: options.sessions,
     audits: options.audits,
     values: options.values,
+    settings: options.settings,
     transfers: new Transfers({ ...defaultTransferLimits, ...options.transfers }, { logger, metrics }),
     relay: new Relay({ self: node.id, memberUrl: options.memberUrl ?? (() => undefined), limits, logger }),
   };

@@ -13,7 +13,6 @@ import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
 import type { DirectoryLocation } from "./backup/claim.js";
 import { ContinuousBackup } from "./backup/continuous.js";
-import type { BackupTarget } from "./backup/uploader.js";
 import { Callbacks } from "./callbacks/callbacks.js";
 import { raftLimits, type NodeConfig, type RaftLimits } from "./config.js";
 import type { EventsFile } from "./disk/events-file.js";
@@ -28,18 +27,22 @@ import type { Peers } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
 import { firstConfiguration, readConfiguration } from "./members/configuration.js";
 import { Members } from "./members/members.js";
-import { storedSettings, withStoredKeep } from "./members/protection.js";
 import { createMetrics, gaugesOf, type Measured, type Metrics } from "./metrics.js";
 import type { PeersOptions } from "./peers/mesh.js";
 import type { Leadership } from "./requests/proposals.js";
 import { Requests } from "./requests/requests.js";
+import { Admin } from "./settings/admin.js";
+import { isSame } from "./settings/rules.js";
+import { ClusterSettings } from "./settings/settings.js";
+import { StoreWork } from "./settings/store-work.js";
+import type { StoreAccess, Stores } from "./settings/stores.js";
 import { snapshotHeader, Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
 import type { LogStore, Store } from "./storage.js";
 import { BackupUpload } from "./values/backup-upload.js";
 import { Sweeper } from "./values/sweeper.js";
 import type { Restore } from "../select/restore.js";
+import type { Owner } from "./values/names.js";
 import { secretsOf } from "./values/owner.js";
-import type { ValuesTarget } from "./values/value-store.js";
 
 /** What the program around a node gives to it, and the functions with which the node informs that program. */
 export interface NodeHooks {
@@ -60,10 +63,8 @@ export interface NodeHooks {
   readonly onRestart?: () => void;
   /** The node was removed from the cluster: it should end, in order. Default: {@link onFatal}. */
   readonly onRemoved?: () => void;
-  /** Absent: the node takes no part in a continuous backup. */
-  readonly backup?: BackupTarget | undefined;
-  /** Absent: the node has no store for large values. */
-  readonly largeValues?: ValuesTarget | undefined;
+  /** Absent: the node takes no part in a continuous backup, and has no large values. */
+  readonly stores?: StoreAccess | undefined;
   /** Clocks and chance, if not those of the system. */
   readonly environment?: Environment;
   /** Other limits of the consensus core than the usual. */
@@ -108,8 +109,10 @@ export interface Rooms {
   readonly snapshots: Snapshots;
   readonly members: Members;
   readonly callbacks: Callbacks;
-  readonly backup: ContinuousBackup | undefined;
-  readonly sweeper: Sweeper | undefined;
+  readonly settings: ClusterSettings;
+  readonly admin: Admin | undefined;
+  readonly backup: StoreWork<ContinuousBackup>;
+  readonly sweeper: StoreWork<Sweeper>;
   readonly metrics: Metrics;
 }
 
@@ -145,7 +148,7 @@ export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeH
     first: firstConfiguration(identity.members),
     diskFreeBytes: () => health.status().diskFreeBytes,
   });
-  const members = new Members({
+  const members: Members = new Members({
     context,
     config,
     identity,
@@ -160,6 +163,7 @@ export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeH
     timers: requests.timers,
     snapshots,
     backupStatus: () => context.backup?.status(),
+    settingsStatus: () => kept.settings.status(),
     logger,
     metrics,
     onRemoved: (text) => context.onRemoved(text),
@@ -173,8 +177,8 @@ export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeH
     ended: metrics.callbacks,
   });
   const rooms = { raft, health, requests, snapshots, members, callbacks, metrics };
-  const given = { config, hooks: withStoredTimes(hooks, config, store), opened };
-  return { ...rooms, backup: createBackup(context, given, rooms), sweeper: createSweeper(context, given, rooms) };
+  const kept = createSettings(context, { config, hooks, opened }, rooms);
+  return { ...rooms, ...kept };
 }
 
 interface Given {
@@ -183,14 +187,55 @@ interface Given {
   readonly opened: Opened;
 }
 
-function withStoredTimes(hooks: NodeHooks, config: NodeConfig, store: Store): NodeHooks {
-  const { backup, largeValues } = hooks;
-  const known = { given: config.protection, store };
-  return {
-    ...hooks,
-    backup: backup && withStoredKeep(backup, "backupKeepMs", known),
-    largeValues: largeValues && withStoredKeep(largeValues, "valuesKeepMs", known),
-  };
+/** Builds the settings, and the rooms whose stores they name. */
+function createSettings(
+  context: RoomsContext,
+  given: Given,
+  rooms: Pick<Rooms, "raft" | "health" | "requests" | "members">,
+): Pick<Rooms, "settings" | "admin" | "backup" | "sweeper"> {
+  const { config, hooks, opened } = given;
+  const { identity, store } = opened;
+  const { health, requests, members } = rooms;
+  const { stores: access } = hooks;
+  const fresh = () => requests.reads.fresh({ stale: false, minIndex: 0 }, context.leadership());
+  const settings = new ClusterSettings({
+    context,
+    config,
+    store,
+    access,
+    fresh,
+    isFirstStart: identity.epoch === 1 && identity.members.length > 0,
+    isCaughtUp: () => members.catchUp.done,
+    mark: () => seedOf(store),
+    others: () => members.board.others(),
+    onWritten: () => members.board.tellAll(),
+    alarms: health.alarms,
+  });
+  const inForce = () => settings.storesInForce;
+  const backup = new StoreWork(inForce, (stores) =>
+    createBackup(context, { ...given, stores }, { ...rooms, settings }),
+  );
+  const sweeper = new StoreWork(inForce, (stores) =>
+    createSweeper(context, { ...given, stores }, { ...rooms, settings }),
+  );
+  const admin =
+    access &&
+    new Admin({
+      settings,
+      config,
+      access,
+      store,
+      fresh,
+      owner: () => ownerOf(config, store),
+      previewSweep: async (times) => (await sweeper.current())?.sweep(true, times),
+      stampMs: () => context.stampMs(),
+      time: context.environment.time,
+    });
+  return { settings, admin, backup, sweeper };
+}
+
+export function ownerOf({ clusterId }: Pick<NodeConfig, "clusterId">, store: Pick<Store, "get">): Owner {
+  return { clusterId, mark: seedOf(store), ...secretsOf(store) };
 }
 
 function createHealth(
@@ -224,18 +269,17 @@ function createHealth(
 
 function createBackup(
   context: ReplicaContext,
-  { config, hooks, opened }: Given,
-  { raft, health, members }: Pick<Rooms, "raft" | "health" | "members">,
+  { config, hooks: { logger }, opened, stores: { backup: target, values } }: Given & { readonly stores: Stores },
+  { raft, health, members, settings }: Pick<Rooms, "raft" | "health" | "members" | "settings">,
 ): ContinuousBackup | undefined {
-  const { backup: target, logger } = hooks;
   const { identity, log, store } = opened;
   const { id: self, clusterId } = config;
-  if (target === undefined) return undefined;
+  if (target === undefined) return void health.alarms.clear("backup_behind");
   const first = firstConfiguration(identity.members);
   const { time } = context.environment;
   const stampMs = () => context.stampMs();
-  const stores = hooks.largeValues?.stores;
-  const owner = () => ({ clusterId, mark: seedOf(store), ...secretsOf(store) });
+  const stores = values?.stores;
+  const owner = () => ownerOf(config, store);
   return new ContinuousBackup({
     target,
     self,
@@ -245,9 +289,7 @@ function createBackup(
     store,
     logger,
     place: opened.place,
-    isRestored: () => identity.restored !== undefined || storedSettings(store).restoredFrom !== undefined,
-    lostKeyFile: () =>
-      (config.protection?.backupKeyFile === undefined && storedSettings(store).backupKeyFile) || undefined,
+    isRestored: () => identity.restored !== undefined || settings.current.restoredFrom !== undefined,
     values:
       stores &&
       ((folder, signal) => new BackupUpload({ folder, stores, owner: owner(), store, stampMs, time, signal })),
@@ -263,21 +305,28 @@ function createBackup(
 
 function createSweeper(
   context: RoomsContext,
-  { config, hooks, opened: { store } }: Given,
-  { raft, requests, members }: Pick<Rooms, "raft" | "requests" | "members">,
+  { config, hooks: { logger }, opened: { store }, stores }: Given & { readonly stores: Stores },
+  { raft, requests, members, settings }: Pick<Rooms, "raft" | "requests" | "members" | "settings">,
 ): Sweeper | undefined {
-  const { largeValues: target, backup, logger } = hooks;
+  const { values: target, backup, backupKeepMs } = stores;
+  const { valuesTo, earlierValuesTo: copied = [] } = settings.current;
   if (target === undefined) return undefined;
   const others = () => members.board.others().map((status) => status.backup);
   return new Sweeper({
     target,
     store,
     logger,
-    owner: () => ({ clusterId: config.clusterId, mark: seedOf(store), ...secretsOf(store) }),
+    owner: () => ownerOf(config, store),
     isOnDuty: () => raft.leader === config.id && members.catchUp.done && store.get(keys.meta) !== undefined,
     fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, context.leadership()),
     backups: () => [context.backup?.status(), ...others()].filter((status) => status !== undefined),
     backup,
+    backupKeepMs,
+    onCopied: () =>
+      settings.change((now) => {
+        const earlierValuesTo = now.earlierValuesTo?.filter((url) => !copied.includes(url)) ?? [];
+        return isSame(now.valuesTo, valuesTo) ? { earlierValuesTo } : {};
+      }),
     stampMs: () => context.stampMs(),
     time: context.environment.time,
   });

@@ -15,7 +15,7 @@ import { readSnapshot } from "./backup/download.js";
 import { BackupError, ignoreBackupError } from "./backup/errors.js";
 import { findAll, findBackup, type Found, type Search } from "./backup/find.js";
 import { BackupFolder } from "./backup/folder.js";
-import { anchorName, backupPrefixes, type SnapshotId } from "./backup/names.js";
+import { anchorName, backupPrefixes, proofsPrefix, type SnapshotId } from "./backup/names.js";
 import { hasResponse, questionName } from "./backup/presence.js";
 import { deleteAll } from "./backup/retention.js";
 import { decodeRecord } from "./store/record.js";
@@ -114,7 +114,10 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   for (const valueStore of valueStores) await deleteValues(valueStore, { removal, mark, others, isUsed }, removed);
   // A cluster that returns would take a store without its anchor for an unmounted one.
   const unused = stores.filter((one) => isReplaced || one === store || isAbandoned(one, removal));
-  for (const valueStore of isUsed ? [] : unused) await valueStore.delete(`${clusterId}/${anchorName}`, { signal });
+  for (const one of isUsed ? [] : unused) {
+    for await (const { key } of one.list(`${clusterId}/${proofsPrefix}`, { signal })) await one.delete(key, { signal });
+    await one.delete(`${clusterId}/${anchorName}`, { signal });
+  }
   return { ...removed, isUnfinished: [...others.doubts.values()].some((doubt) => removed.kept.has(doubt)) };
 }
 

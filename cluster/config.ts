@@ -1,6 +1,7 @@
 /**
  * The configuration of a node. src/node/config.ts parses and checks it.
  */
+import type { SettingKey } from "../protocol/config.js";
 import type { NodeId, Address, RaftOptions } from "../raft/types.js";
 import type { Settings } from "../select/types.js";
 
@@ -34,9 +35,12 @@ export interface NodeConfig {
   readonly proposalBytesMax: number;
   /** The most requests that wait at this node: polls, plain requests and watches. Further ones get 503 `overloaded`. */
   readonly waitsMax: number;
+  /** The settings of a cluster that this node founds, without its stores. The records have those in force. */
   readonly settings: Settings;
-  /** Absent: `settings` replace those of the cluster as they are. */
-  readonly protection?: Protection;
+  /** Absent: the node has no flags, and accepts all settings of its cluster. */
+  readonly given?: Given;
+  /** The node is that of a program, whose options replace the settings at each start. */
+  readonly isEmbedded?: boolean;
   /** The newest cluster version that this node agrees to (protocol/frozen/versions.ts). */
   readonly clusterVersionMax: number;
   readonly callback: CallbackConfig;
@@ -51,13 +55,8 @@ export interface NodeConfig {
   readonly eventsMax: number;
 }
 
-/** The options that protect data, as far as the node was given them. An empty string switches a store or a key off. */
-export type Protection = Partial<
-  Pick<
-    Settings,
-    "retentionMs" | "requestMemoryMs" | "backupKeepMs" | "valuesKeepMs" | "backupTo" | "backupKeyFile" | "valuesTo"
-  >
->;
+/** The settings that a node has as flags. An empty string stands for no store, or no key. */
+export type Given = Partial<Pick<Settings, SettingKey>>;
 
 export interface CallbackConfig {
   /** Calls of this node in flight at once; 0 turns the dispatcher off. */

@@ -148,8 +148,21 @@ export interface NodeStatus extends HealthStatus {
   /** Wall clock when this was taken. */
   readonly atMs: number;
   readonly version: string;
-  /** Absent: it has no `--backup-to`. */
+  /** Absent: the cluster has no backup, or this member cannot make it. */
   readonly backup?: BackupStatus;
+  /** Absent below cluster version 5. */
+  readonly settings?: SettingsStatus;
+}
+
+/** How a member stands to the settings of the cluster (settings/). A string is empty if there is nothing to tell. */
+export interface SettingsStatus {
+  /** The names of the objects with which it proves that it sees the stores. */
+  readonly backupProof: string;
+  readonly valuesProof: string;
+  /** The identity of the key with which it encrypts the backup. */
+  readonly keyId: string;
+  /** Its flags whose values an admin has replaced, for people. */
+  readonly outdated: string;
 }
 
 /** A member's part in the continuous backup. */
@@ -228,6 +241,8 @@ export const alarmKinds = [
   // From status format 3 on.
   "backup_behind",
   "store_failing",
+  "settings_differ",
+  "stores_differ",
 ] as const;
 
 export type AlarmKind = (typeof alarmKinds)[number];

@@ -3,6 +3,7 @@
  * production.
  */
 import type { Download, Upload } from "./object-store/store.js";
+import type { ConfigBody, ConfigChangedOut, ConfigOut } from "../protocol/config.js";
 import type { Key, SweepOut } from "../protocol/large-values.js";
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
@@ -107,12 +108,22 @@ export interface Node {
 
 /** The store for large values. Its calls throw SlctError `no_store`, or the reason of their signal. */
 export interface ValueStore {
+  /** True while the settings of the cluster name no store. @throws SlctError `no_leader` if the node does not know yet */
+  readonly isOff?: () => boolean;
   /** @returns the key of the new value */
   put(namespace: string, upload: Upload, signal: AbortSignal): Promise<string>;
   /** Abort `signal` in the end, unless all chunks were read. */
   get(key: Key, signal: AbortSignal): Promise<Download | undefined>;
   /** Deletes the values that no record has named for long enough. Absent where nothing is ever deleted, as in tests. */
   readonly sweep?: (isDryRun: boolean) => Promise<SweepOut>;
+}
+
+/** Shows and changes the settings of the cluster. */
+export interface SettingsAdmin {
+  /** @throws SlctError as `Node.fresh` */
+  read(): Promise<ConfigOut>;
+  /** @throws SlctError `bad_request` for a change that is wrong or would strand values; `busy`; as `Node.submit` */
+  change(body: ConfigBody, isDryRun: boolean): Promise<ConfigChangedOut>;
 }
 
 export interface ClusterStatus {

@@ -11,7 +11,15 @@ import { votersOf } from "../raft/configuration.js";
 import type { Raft } from "../raft/raft.js";
 import type { Configuration, Message, NodeId, ReadState, Ready, Term } from "../raft/types.js";
 import type { AppliedEntry } from "./applier.js";
-import { assemble, logTimeOf, type NodeHooks, type OpenLinks, type Opened, type RoomsContext } from "./assemble.js";
+import {
+  assemble,
+  logTimeOf,
+  ownerOf,
+  type NodeHooks,
+  type OpenLinks,
+  type Opened,
+  type RoomsContext,
+} from "./assemble.js";
 import type { ContinuousBackup } from "./backup/continuous.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { NodeConfig } from "./config.js";
@@ -21,20 +29,19 @@ import type { Health } from "./health/health.js";
 import type { ReplicaContext } from "./replica-context.js";
 import { closedLinks, type Ban, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
-import { readRestore } from "../select/restore.js";
-import { absentStores, changedStores, storedSettings } from "./members/protection.js";
 import type { Metrics } from "./metrics.js";
 import type { Committed } from "./node.js";
 import type { Leadership } from "./requests/proposals.js";
 import type { Requests } from "./requests/requests.js";
+import type { Admin } from "./settings/admin.js";
+import type { ClusterSettings } from "./settings/settings.js";
+import type { StoreWork } from "./settings/store-work.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
+import type { Owner } from "./values/names.js";
 import type { Sweeper } from "./values/sweeper.js";
 
 /** How often the log is cut below what the store has flushed. */
 const compactMs = 2000;
-
-/** The step of a restore and the first entry of its leader come before the settings of the new cluster. */
-const restoreEntries = 2;
 
 export class Replica implements RoomsContext, DriverContext, PeersHandler {
   readonly id: NodeId;
@@ -51,8 +58,10 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
   readonly snapshots: Snapshots;
   readonly members: Members;
   readonly callbacks: Callbacks;
-  readonly backup: ContinuousBackup | undefined;
-  readonly sweeper: Sweeper | undefined;
+  readonly settings: ClusterSettings;
+  readonly admin: Admin | undefined;
+  readonly sweeper: StoreWork<Sweeper>;
+  readonly #backup: StoreWork<ContinuousBackup>;
   readonly #config: NodeConfig;
   readonly #hooks: NodeHooks;
   readonly #opened: Opened;
@@ -60,7 +69,6 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
   readonly #driver: Driver;
   #peers: Awaited<ReturnType<OpenLinks>> | undefined;
   #timers: readonly Cancel[] = [];
-  readonly #warnings = new Set<string>();
   #closing = false;
   #closed: Promise<void> | undefined;
 
@@ -84,7 +92,9 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     this.snapshots = snapshots;
     this.members = members;
     this.callbacks = callbacks;
-    this.backup = backup;
+    this.settings = rooms.settings;
+    this.admin = rooms.admin;
+    this.#backup = backup;
     this.sweeper = sweeper;
     this.#metrics = metrics;
     const { time } = this.environment;
@@ -95,6 +105,14 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
 
   get links(): ReplicaContext["links"] {
     return this.#peers ?? closedLinks;
+  }
+
+  get backup(): ContinuousBackup | undefined {
+    return this.#backup.room;
+  }
+
+  get owner(): Owner {
+    return ownerOf(this.#config, this.store);
   }
 
   get peerQueueBytes(): number {
@@ -157,7 +175,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     }
     this.requests.inspector.onApplied(entry);
     this.callbacks.onApplied(entry);
-    if (command.kind === "configure") this.#warnOfStores();
+    if (command.kind === "configure") this.settings.refresh();
     if (command.kind === "forget" && command.node === this.id && command.epoch > this.epoch)
       this.requests.waits.onForgotten(index);
     if (origin.node === this.id && origin.epoch === this.epoch) this.requests.onOutcome(origin.seq, entry);
@@ -180,21 +198,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
 
   onTerm(term: Term): void {
     this.requests.proposals.onTerm(term);
-    this.#warnOfStores();
     this.members.duties.onTerm(term);
-  }
-
-  #warnOfStores(): void {
-    const { protection } = this.#config;
-    if (protection === undefined) return;
-    const stored = storedSettings(this.store);
-    // A restore has brought the values along, so a new cluster may have any store.
-    const isJustRestored = this.store.appliedIndex <= (readRestore(this.store)?.index ?? -Infinity) + restoreEntries;
-    const changed = isJustRestored ? [] : changedStores(protection, stored);
-    for (const text of [...absentStores(protection, stored), ...changed]) {
-      if (!this.#warnings.has(text)) this.#hooks.logger.warn({ event: "options.absent" }, text);
-      this.#warnings.add(text);
-    }
   }
 
   onReads(states: readonly ReadState[]): void {
@@ -292,6 +296,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     const compact = () => this.snapshots.compactLog(this.backup?.needs ?? []);
     this.#timers = [time.every(tickMs, () => this.#tick()), time.every(compactMs, compact)];
     this.members.follow();
+    this.settings.refresh();
     // The only voter need not wait for an election timeout.
     if (votersOf(this.raft.configuration).join() === id) this.raft.campaign();
     this.wake();
@@ -309,7 +314,8 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     this.callbacks.stop();
     this.requests.drain();
     this.snapshots.backups.close();
-    void this.sweeper?.close();
+    this.admin?.close();
+    void this.sweeper.close();
   }
 
   /** Ends every request, then writes what is not yet on disk. */
@@ -321,13 +327,17 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
 
   async #stop(): Promise<void> {
     await this.callbacks.close();
+    // The node may stop before its first tick with settings, and must still upload its log.
+    this.settings.observe();
+    this.#backup.tick();
     for (const cancel of this.#timers) cancel();
     this.requests.close();
     await this.members.close();
     this.health.close();
     await this.#driver.close();
     await this.#opened.events?.write({ ...this.requests.feed.end(), applied: this.store.appliedIndex });
-    await Promise.all([this.backup?.close(), this.sweeper?.close()]);
+    this.settings.close();
+    await Promise.all([this.#backup.close(), this.sweeper.close()]);
     await this.snapshots.close();
     await this.#peers?.close();
     await this.log.close();
@@ -342,8 +352,9 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     this.requests.sweep();
     this.members.duties.tick();
     this.snapshots.tick();
-    this.backup?.tick();
-    this.sweeper?.tick();
+    this.settings.tick();
+    this.#backup.tick();
+    this.sweeper.tick();
     this.members.catchUp.observe();
     // An idle node has many ticks and nothing to do in them.
     if (this.raft.hasReady() || this.requests.proposals.count > 0) this.wake();

@@ -7,7 +7,6 @@
 import { SlctError } from "../protocol/errors.js";
 import { newestVersion, oldestVersion } from "../protocol/frozen/versions.js";
 import { invariant } from "../protocol/frozen/invariant.js";
-import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";
 import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
 import { keys } from "../select/keys.js";
@@ -17,8 +16,9 @@ import { isRising, versionIn } from "../migrations/version.js";
 import type { MembershipRequest } from "./links.js";
 import { holdsOut } from "./inspect/holds.js";
 import { seedOf } from "./members/cluster-mark.js";
-import { secretsOf } from "./values/owner.js";
+import { valuesOfSettings } from "./settings/values.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
+import type { SettingsAdmin } from "./node.js";
 import type { Replica } from "./replica.js";
 import { isReached, listChans, listStates, readChan, readingOf, readJournal, readState } from "./requests/queries.js";
 import { readRestore, type Restore } from "../select/restore.js";
@@ -34,6 +34,20 @@ export interface RestartingNodeOptions {
 
 export class RestartingNode implements Node {
   readonly id: string;
+  readonly values = valuesOfSettings(() => {
+    const replica = this.#serving();
+    return {
+      settings: replica.settings,
+      sweeper: () => replica.sweeper.current(),
+      owner: () => replica.owner,
+      nowMs: () => replica.stampMs(),
+      fresh: () => this.fresh({ stale: false, minIndex: 0 }),
+    };
+  });
+  readonly settings: SettingsAdmin = {
+    read: async () => this.#admin().read(),
+    change: async (body, isDryRun) => this.#admin().change(body, isDryRun),
+  };
   readonly #options: RestartingNodeOptions;
   #replica: Replica | undefined;
   /** The applied index of the last replica. */
@@ -161,24 +175,12 @@ export class RestartingNode implements Node {
     return this.#replica ? seedOf(this.#replica.store) : "";
   }
 
-  /** What this node needs to encrypt and decrypt large values. It is empty while the node has no records. */
-  get valueSecrets(): ReturnType<typeof secretsOf> {
-    return this.#replica ? secretsOf(this.#replica.store) : {};
-  }
-
   async change(request: MembershipRequest): ReturnType<Node["change"]> {
     return this.#present().members.changes.request(request);
   }
 
   async backup(): ReturnType<Node["backup"]> {
     return this.#serving().snapshots.backups.open();
-  }
-
-  /** Only for a node with a store for large values. @throws SlctError as `Sweeper.sweep` */
-  async sweepValues(isDryRun: boolean): Promise<SweepOut> {
-    const { sweeper } = this.#serving();
-    invariant(sweeper !== undefined, "only a node with a store is asked to sweep");
-    return sweeper.sweep(isDryRun);
   }
 
   workerHeartbeat(workerHeartbeat: WorkerHeartbeat): WorkerHeartbeat {
@@ -193,8 +195,8 @@ export class RestartingNode implements Node {
   /** Whether the node knows a leader and has applied what is committed, and the cluster has its settings. */
   ready(): boolean {
     if (this.#closing || this.#replica === undefined || this.#replica.needsSnapshot) return false;
-    const { store, members } = this.#replica;
-    return store.get(keys.meta) !== undefined && !isRising(store) && members.catchUp.done;
+    const { store, members, settings } = this.#replica;
+    return settings.isSettled && !isRising(store) && members.catchUp.done;
   }
 
   leads(): boolean {
@@ -240,6 +242,12 @@ export class RestartingNode implements Node {
       // A process that is to end leaves the installation to the next one.
       .then(() => (this.#closing ? undefined : this.#open()))
       .catch(this.#options.onFatal);
+  }
+
+  #admin(): SettingsAdmin {
+    const { admin } = this.#serving();
+    invariant(admin !== undefined, "only a node with access to stores is asked for its settings");
+    return admin;
   }
 
   #present(): Replica {

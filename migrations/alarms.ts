@@ -1,5 +1,5 @@
 /**
- * Keeps newer kinds of alarms from members of 0.5.0, which close the link when they meet an unknown kind.
+ * Keeps newer alarms and fields of a status from members of 0.5.0, which close the link when they meet an unknown one.
  */
 import type { NodeStatus } from "../cluster/links.js";
 
@@ -10,5 +10,7 @@ const kindsOfVersion4: ReadonlySet<string> = new Set([
 
 /** @param version the newest cluster version that the receiver knows */
 export function withKnownAlarms(status: NodeStatus, version: number): NodeStatus {
-  return version > 4 ? status : { ...status, alarms: status.alarms.filter(({ kind }) => kindsOfVersion4.has(kind)) };
+  if (version > 4) return status;
+  const { settings: _, ...known } = status;
+  return { ...known, alarms: status.alarms.filter(({ kind }) => kindsOfVersion4.has(kind)) };
 }

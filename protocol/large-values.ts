@@ -142,7 +142,7 @@ export function withoutKey(value: Json): Json {
 
 /** The response of `GET /value`. */
 export interface ValueStoreOut {
-  /** The node has `--values-to`. */
+  /** The cluster has a store for large values. */
   readonly HasStore: boolean;
 }
 

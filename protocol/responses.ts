@@ -366,6 +366,8 @@ export interface NodeOut {
   /** Bytes that may still be written to the disk with the data directory. */
   readonly DiskFreeBytes?: number;
   readonly Alarms: readonly AlarmOut[];
+  /** Describes its flags whose values `slct config set` has replaced. They have no effect. */
+  readonly OutdatedFlags?: string;
 }
 
 /** The continuous backup, as the member that uploads it reports. */

@@ -127,6 +127,10 @@ export class Machine {
    */
   #configure(view: View, meta: Meta | undefined, nowMs: number, command: CommandOf<"configure">): Applied {
     const { seed, settings } = command;
+    if (meta !== undefined && (settings.revision ?? Infinity) <= (meta.settings.revision ?? 0)) {
+      view.put(keys.meta, { ...meta, nowMs: Math.max(meta.nowMs, nowMs) });
+      return { outcome: refuse("version_mismatch", "the settings have changed meanwhile"), effects: [] };
+    }
     const counts = { waiting: 0, pending: 0, running: 0, done: 0, paused: 0 };
     const values = { sent: 0, received: 0, buffered: 0 };
     const begun: Meta = meta ?? { seq: 0, nowMs, seed, settings, counts, values };

@@ -463,14 +463,22 @@ export interface Settings {
   readonly callbackRetryMs?: number | null;
   /** The cluster version (protocol/frozen/versions.ts). Read it with migrations/version.ts. */
   readonly version?: number;
+  /** Counts the changes. The engine refuses settings whose revision is not newer, so no change undoes another one. */
+  readonly revision?: number;
   /** The frozen engine has not finished converting the records (migrations/version.ts). */
   readonly isConverting?: true;
-  /** The options of the leaders that protect data (cluster/members/protection.ts). The engine only stores them. */
+  /** The stores and their times (cluster/settings/). The engine only keeps these fields and the following ones. */
   readonly backupKeepMs?: number;
   readonly valuesKeepMs?: number;
   readonly backupTo?: string;
   readonly backupKeyFile?: string;
   readonly valuesTo?: string;
+  /** The stores that `valuesTo` has replaced, until the leader has copied their values. */
+  readonly earlierValuesTo?: readonly string[];
+  /** The last values that an admin has replaced, for each setting that an admin has changed. */
+  readonly former?: { readonly [key: string]: readonly (number | string)[] };
+  /** The stores are still those of the backup, because no node has started with its flags yet. */
+  readonly isRestored?: boolean;
   /** The clusters from which this one was restored, with spaces between them. Each is `<ID>~<8 digits of its mark>`. */
   readonly restoredFrom?: string;
 }

@@ -33,7 +33,10 @@ describe("values", () => {
       selectsMax: 1024,
       callbackLeaseMs: 30_000,
       callbackRetryMs: 86_400_000,
+      backupKeepMs: 7 * 86_400_000,
+      valuesKeepMs: 9 * 86_400_000,
     });
+    expect([node.given, node.founding]).toEqual([{}, "all"]);
     expect(node.callback.secrets).toEqual([secret]);
     expect(api).toMatchObject({ host: "127.0.0.1", port: 8081, limits: { bodyBytesMax: 4 << 20, jsonDepthMax: 64 } });
     // Proxies give up after 50 or 60 s; proxies and clients keep idle connections for up to 90 s.

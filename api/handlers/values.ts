@@ -9,7 +9,7 @@ import { SlctError } from "../../protocol/errors.js";
 import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
 import { isNamespace } from "../../protocol/names.js";
 import { checkWithin } from "../access/rights.js";
-import { json, standingHeaders, type Api, type Exchange, type Reply } from "../exchange.js";
+import { json, standingHeaders, valueStoreOf, type Api, type Exchange, type Reply } from "../exchange.js";
 import { liftReceiveTimeout } from "../http/http-server.js";
 import { HttpRefusal } from "../problem.js";
 import { flagOf } from "../wire/query.js";
@@ -25,7 +25,7 @@ const downloadHeaders = {
 };
 
 export function getValueStore({ api }: Exchange): Reply {
-  return json(200, { HasStore: api.values !== undefined } satisfies ValueStoreOut, api.node.appliedIndex);
+  return json(200, { HasStore: valueStoreOf(api) !== undefined } satisfies ValueStoreOut, api.node.appliedIndex);
 }
 
 export async function putValue(exchange: Exchange): Promise<Reply> {
@@ -112,17 +112,17 @@ async function transfer(
 }
 
 /** @throws SlctError `no_store` */
-function storeOf({ values, node }: Api): ValueStore {
+function storeOf(api: Api): ValueStore {
+  const values = valueStoreOf(api);
   if (values !== undefined) return values;
-  const message = `The node ${node.id} has no store for large values. Start all nodes with the same --values-to URL.`;
+  const message = "The cluster has no store for large values. Give it one: slct config set values-to URL";
   throw new SlctError("no_store", message, { reason: "not_configured" });
 }
 
 function missing(cluster: string): SlctError {
   const causes = [
-    "No run has needed it for the time of --values-keep, and it was deleted",
-    "or the nodes do not all have the same --values-to",
-    "or --values-to was changed, and you must still copy all objects of the earlier store to the new one",
+    "No run has needed it for the time of values-keep, and it was deleted",
+    "or values-to was changed with --force, and you must still copy all objects of the earlier store to the new one",
     `or the data was moved without the folder ${cluster}/values of its store, or restored from a backup that lacked the value`,
   ];
   return new SlctError("not_found", `The store has no value with this key. ${causes.join("; ")}.`, { reason: "value" });

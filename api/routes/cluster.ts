@@ -3,6 +3,7 @@
  */
 import { beginHold, endHold, getHolds } from "../handlers/holds.js";
 import { readBackup } from "../handlers/backup.js";
+import { changeConfig, getConfig } from "../handlers/config.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "../handlers/members.js";
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.js";
 import { bodyErrors, read, type Rows } from "./route.js";
@@ -59,6 +60,25 @@ export const clusterRoutes: Rows = {
     responses: { 200: "Leader" },
     errors: [...bodyErrors, "bad_id", "not_found", "busy", "not_ready"],
     description: ["You get 409 `not_ready` if the node does not vote, or does not take over in time."],
+  },
+  "GET /cluster/config": {
+    right: "admin",
+    handler: getConfig,
+    summary: "Read the settings of the cluster.",
+    responses: { 200: "Config" },
+  },
+  "PATCH /cluster/config": {
+    right: "admin",
+    handler: changeConfig,
+    summary: "Change settings of the cluster. All nodes follow without a restart.",
+    parameters: ["dryRun"],
+    body: "ConfigBody",
+    bodyRequired: true,
+    responses: { 200: "ConfigChanged" },
+    errors: [...bodyErrors, "busy", "no_store"],
+    description: [
+      "You get 400 `bad_request` if the node cannot write to a new store, or if a new store of large values lacks one that a run needs.",
+    ],
   },
   "GET /cluster/backup": {
     right: "admin",

@@ -5,7 +5,7 @@ import { refuseNewerFields } from "../../migrations/newer-fields.js";
 import { SlctError } from "../../protocol/errors.js";
 import { eventInbox, inboxChannel } from "../../protocol/names.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";
-import { giveWay, type Api, type Exchange } from "../exchange.js";
+import { giveWay, valueStoreOf, type Api, type Exchange } from "../exchange.js";
 import { ownEarlySignals } from "../handlers/early-signals.js";
 import { signalledBy, wakeForSignal } from "../handlers/sleeping-runs.js";
 import { withLimitOfRule } from "./limit-rules.js";
@@ -39,8 +39,8 @@ const windowBytes = 4096;
  */
 function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
   const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
-  if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
+  if ((send?.data?.length ?? 0) <= bytesMax || valueStoreOf(api) !== undefined) return;
   if (send?.chan !== inboxChannel(id, eventInbox)) return;
-  const advice = "Store it elsewhere and send its name, or start the nodes with --values-to URL";
+  const advice = "Store it elsewhere and send its name, or give the cluster a store: slct config set values-to URL";
   throw new SlctError("too_large", `An event of a batch or a debounce has at most ${bytesMax} bytes. ${advice}.`);
 }

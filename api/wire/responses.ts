@@ -271,8 +271,11 @@ export function clusterOut(cluster: Awaited<ReturnType<Node["cluster"]>>): Clust
       Reachable: node.reachable,
       At: node.atMs,
       Version: node.version,
-      ...(node.stateHash && { StateHash: { Index: node.stateHash.index, Hash: node.stateHash.hash } }),
-      ...(node.diskFreeBytes !== undefined && { DiskFreeBytes: node.diskFreeBytes }),
+      ...present({
+        StateHash: node.stateHash && { Index: node.stateHash.index, Hash: node.stateHash.hash },
+        DiskFreeBytes: node.diskFreeBytes,
+        OutdatedFlags: node.settings?.outdated || undefined,
+      }),
       Alarms: node.alarms.map(({ kind, sinceMs, about }) => ({ Kind: kind, Since: sinceMs, About: about })),
     })),
     Removed: cluster.removed,

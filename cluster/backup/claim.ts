@@ -51,7 +51,7 @@ export class Claim {
     if (last?.url === url && (await this.#isInUse(last)))
       throw new BackupError(
         `${url} is the backup of ${last.path} on ${last.host}, and this directory is a copy of that one. ` +
-          `Give the copy another --backup-to. If it replaces the original, stop and remove that, and restart this node`,
+          `Give the copy another backup-to, with slct config set or in embed. If it replaces the original, stop and remove that, and restart this node`,
       );
     await this.#folder.put(claimName(this.#writer.node), encode({ url, host, path, inode } satisfies Stored));
   }

@@ -90,8 +90,7 @@ export class ContinuousBackup {
 }
 
 /**
- * The leader uploads. If it has no `--backup-to`, as while the nodes are restarted one by one, the first member that has
- * this option does.
+ * The leader uploads. If it cannot, as without the keys of the backup, the first member that can does.
  */
 function isOnDuty({ self, raft: { leader }, others }: ContinuousBackupParts): boolean {
   if (leader === self) return true;

@@ -4,7 +4,6 @@
 import type { Logger } from "pino";
 import type { NodeId } from "../../raft/types.js";
 import { Claim, type DirectoryLocation } from "./claim.js";
-import { BackupError } from "./errors.js";
 import { findAll } from "./find.js";
 import type { BackupFolder } from "./folder.js";
 
@@ -15,8 +14,6 @@ export interface AdmissionParts {
   /** Absent: the node has no data directory. */
   readonly place: DirectoryLocation | undefined;
   readonly isRestored: () => boolean;
-  /** The key file that the cluster had, if this node lacks the option. */
-  readonly lostKeyFile: () => string | undefined;
   readonly logger: Pick<Logger, "warn">;
   readonly signal: AbortSignal;
 }
@@ -38,13 +35,7 @@ export class Admission {
    * @throws BackupError, StoreError
    */
   async admit(isNew: boolean): Promise<void> {
-    const { folder, isRestored, lostKeyFile } = this.#parts;
-    const keyFile = folder.keyId === undefined ? lostKeyFile() : undefined;
-    if (keyFile !== undefined)
-      throw new BackupError(
-        `the backup of this data is encrypted, with the keys of ${keyFile}, and this node has none. ` +
-          `Give it --backup-key-file, or an empty one for a backup without encryption`,
-      );
+    const { isRestored } = this.#parts;
     await this.#claim?.make();
     if (isNew && !isRestored()) await this.#warnOfOthers();
   }

@@ -221,7 +221,9 @@ export class BackupFolder {
       const foreign = `${place.url} belongs to another cluster of the same ID`;
       // For a restore, a foreign object counts as damage, because it stands where an object of the cluster should be.
       if (this.#options.mark === undefined) throw new DamageError(foreign);
-      throw new BackupError(`${foreign}. Give each cluster its own --cluster-id or --backup-to`);
+      throw new BackupError(
+        `${foreign}. Give each cluster its own --cluster-id, or run: slct config set backup-to URL`,
+      );
     }
     return { content: await unseal(bytes, place, keys), envelope };
   }

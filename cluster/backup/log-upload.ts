@@ -109,7 +109,7 @@ export class LogUpload {
     if (end > log.lastIndex() || (lastEntry !== undefined && this.#differsFrom(lastEntry)))
       throw new BackupError(
         `${folder.url} has entries that this node lacks, up to index ${end}. Is the data directory an old copy, or ` +
-          `does a copy of it run elsewhere? Restore the backup, or give this node another --backup-to`,
+          `does a copy of it run elsewhere? Restore the backup, or give this cluster another backup-to, with slct config set or in embed`,
       );
     await this.#parts.admit(end === 0);
     // The entries of a damaged object are uploaded again.

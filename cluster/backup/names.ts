@@ -30,6 +30,8 @@ export const snapshotsPrefix = "snapshots/";
 
 export const copiesPrefix = "copies/";
 const claimsPrefix = "claims/";
+/** The objects with which the members prove that they share a store, also one of values (../settings/proof.ts). */
+export const proofsPrefix = "members/";
 /**
  * All prefixes of a backup. A removal follows this order, so a restore never begins with a snapshot whose rest is gone.
  */

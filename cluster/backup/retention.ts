@@ -13,15 +13,21 @@ const deletesAtOnce = 8;
 /** @param keptFromMs the earliest time that must stay restorable */
 export async function deleteExpired(folder: BackupFolder, keptFromMs: number): Promise<void> {
   const snapshots = await folder.snapshots();
-  const position = snapshots.findLastIndex(({ timeMs }) => timeMs <= keptFromMs);
+  const position = expiredCount(snapshots, keptFromMs);
   const oldestKept = snapshots[position];
-  if (oldestKept === undefined) return;
+  if (oldestKept === undefined || oldestKept.timeMs > keptFromMs) return;
   // Snapshots go first, so that a restore never begins with one whose log or parts are gone.
   for (const expired of snapshots.slice(0, position)) {
     await folder.delete(snapshotName(expired));
     await deleteAll(folder, partsOf(folder, expired));
   }
   await deleteAll(folder, logUpTo(folder, oldestKept));
+}
+
+/** How many of the snapshots, from the oldest one on, no restore to a kept time needs. */
+export function expiredCount(snapshots: readonly SnapshotId[], keptFromMs: number): number {
+  const oldestKept = snapshots.findLastIndex(({ timeMs }) => timeMs <= keptFromMs);
+  return Math.max(0, oldestKept);
 }
 
 export function deleteAll(folder: BackupFolder, names: AsyncIterable<string> | Iterable<string>): Promise<void> {

@@ -48,7 +48,7 @@ export interface ValuesGap {
 
 export interface UploaderParts
   extends
-    Pick<AdmissionParts, "place" | "isRestored" | "lostKeyFile">,
+    Pick<AdmissionParts, "place" | "isRestored">,
     Pick<LogUploadParts, "log" | "stateHash" | "stampMs">,
     Pick<SnapshotUploadParts, "store" | "header" | "term"> {
   readonly target: BackupTarget;
@@ -67,7 +67,10 @@ const hourMs = 3_600_000;
  * objects go.
  */
 const snapshotAgeMsMax = 24 * hourMs;
-/** How often the list of the objects is checked, and expired ones are deleted. With a short retention time, more often. */
+/**
+ * How often the snapshot, the log and the large values are looked for, because a rule of the bucket may have deleted
+ * them, and how often expired objects are deleted. With a short retention time, all but the search happen more often.
+ */
 const upkeepMsMax = hourMs;
 /** How often a busy cluster checks that its last snapshot is still there. */
 const checkMs = 10_000;
@@ -77,11 +80,11 @@ const upkeepRetryMsMax = 300_000;
 const finishMsMax = 2000;
 
 /** How old the oldest restorable moment can be: the backup also keeps the last snapshot before its retention time. */
-export function reachMsOf(target: BackupTarget): number {
-  return target.keepMs + snapshotAgeMsOf(target);
+export function reachMsOf(keepMs: number): number {
+  return keepMs + snapshotAgeMsOf(keepMs);
 }
 
-function snapshotAgeMsOf({ keepMs }: BackupTarget): number {
+function snapshotAgeMsOf(keepMs: number): number {
   return Math.min(snapshotAgeMsMax, keepMs);
 }
 
@@ -90,7 +93,7 @@ export class Uploader {
   readonly #stop = new AbortController();
   readonly #log: LogUpload;
   readonly #snapshots: SnapshotUpload;
-  readonly #jobs: Readonly<Record<"log" | "values" | "snapshots" | "check" | "retention", Job>>;
+  readonly #jobs: Readonly<Record<"log" | "values" | "snapshots" | "check" | "search" | "retention", Job>>;
   readonly #values: ValuesUpload | undefined;
   readonly #presence: Presence;
 
@@ -104,7 +107,7 @@ export class Uploader {
       mark,
       signal,
     });
-    const ageMsMax = snapshotAgeMsOf(target);
+    const ageMsMax = snapshotAgeMsOf(target.keepMs);
     const values = parts.values?.(folder, signal);
     const onSnapshot = () => values?.searchAgain();
     const snapshots = new SnapshotUpload({ ...parts, folder, ageMsMax, onSnapshot, signal });
@@ -134,6 +137,12 @@ export class Uploader {
         intervalMs: checkMs,
         what: "check its last snapshot",
         run: () => snapshots.checkBase(log.index ?? 0),
+      }),
+      search: new Job({
+        ...seldom,
+        intervalMs: upkeepMsMax,
+        what: "look for its large values",
+        run: () => Promise.resolve(values?.searchAgain()),
       }),
       retention: new Job({
         ...seldom,
@@ -173,11 +182,12 @@ export class Uploader {
   }
 
   tick(): void {
-    const { log, values, snapshots, check, retention } = this.#jobs;
+    const { log, values, snapshots, check, search, retention } = this.#jobs;
     this.#log.observe();
     log.tick();
     this.#presence.tick();
     if (!this.#ownsFolder) return;
+    search.tick();
     if (this.#values?.isDue) values.tick(true);
     check.tick();
     snapshots.tick(this.#snapshots.reason !== undefined);

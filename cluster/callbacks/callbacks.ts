@@ -10,7 +10,7 @@ import { keys } from "../../select/keys.js";
 import type { Engine } from "../../select/machine.js";
 import type { Applied, StateDelivery } from "../../select/outcome.js";
 import type { Command } from "../../select/command.js";
-import type { Ref, State } from "../../select/types.js";
+import type { Meta, Ref, State } from "../../select/types.js";
 import { isRising } from "../../migrations/version.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
@@ -72,7 +72,8 @@ export class Callbacks {
   constructor(options: CallbacksOptions) {
     const { context, config, newRef, hooks, ended } = options;
     const { time, random } = context.environment;
-    const { callbackLeaseMs: leaseMs } = config.settings;
+    const leaseMs = () =>
+      (context.store.get(keys.meta) as Meta | undefined)?.settings.callbackLeaseMs ?? config.settings.callbackLeaseMs;
     const submit = (command: Command) => context.submit(command);
     this.#options = options;
     this.#sign = new Sign({ leaseMs, time, newRef, submit });

@@ -15,7 +15,7 @@ import { receiverOf, type ReceiverSlot, type Receivers } from "./receivers.js";
 export interface ClaimsOptions {
   readonly self: string;
   readonly receivers: Receivers;
-  readonly leaseMs: number;
+  readonly leaseMs: () => number;
   readonly submit: (command: Command) => Promise<Committed>;
   /** Makes the call, and frees the slot afterwards. */
   readonly call: (delivery: StateDelivery, slot: ReceiverSlot) => void;
@@ -119,7 +119,7 @@ export class Claims {
     if (slots.size === 0) return;
     for (const [id, slot] of slots) this.#keepSlot(id, slot);
     const ids = [...slots.keys()];
-    const claim = submit({ kind: "claim", ids, leaseMs });
+    const claim = submit({ kind: "claim", ids, leaseMs: leaseMs() });
     this.#underWay.add(claim);
     try {
       await claim;

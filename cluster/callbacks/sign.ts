@@ -7,7 +7,7 @@ import { pause, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 
 export interface SignOptions {
-  readonly leaseMs: number;
+  readonly leaseMs: () => number;
   readonly newRef: () => Ref;
   readonly submit: (command: Command) => Promise<Committed>;
   readonly time: Time;
@@ -55,7 +55,7 @@ export class Sign {
   async #tryToPark(): Promise<boolean> {
     const { leaseMs, newRef, submit, time } = this.#options;
     const ref = (this.#ref = newRef());
-    const poll: Command = { kind: "demand", for: "caller", prefix: "", max: 1, leaseMs, park: true, ref };
+    const poll: Command = { kind: "demand", for: "caller", prefix: "", max: 1, leaseMs: leaseMs(), park: true, ref };
     const committed = await submit(poll).catch(() => undefined);
     // The entry that ended the poll may have been applied in the same batch, before this code could run.
     if (committed?.outcome.ok && !this.#isStopped) return committed.index > this.#forgottenIndex;

@@ -1,5 +1,5 @@
 /**
- * What only the leader does: replicates the settings and raises the cluster version, converts gates, runs the timers, ends the waits of
+ * What only the leader does: gives a new cluster its settings, raises the cluster version, converts gates, runs the timers, ends the waits of
  * dead nodes, makes learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
@@ -11,21 +11,22 @@ import { isRising, versionOf } from "../../migrations/version.js";
 import { promoteLagMax } from "../../raft/membership.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
-import type { Protection } from "../config.js";
+import type { Given } from "../config.js";
 import { systemEnvironment, type Environment } from "../environment.js";
 import { conversionOf } from "../../migrations/engine-4.js";
 import type { Timers } from "../requests/timers.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
 import { Learners } from "./learners.js";
-import { withProtection } from "./protection.js";
 
 export interface DutiesOptions {
   readonly raft: Raft;
   readonly store: Pick<Store, "get" | "range">;
   readonly timers: Timers;
+  /** The values of the settings that the records lack. */
   readonly settings: Settings;
-  readonly protection?: Protection | undefined;
+  /** The flags of this node. They count only if it founds the cluster. */
+  readonly given?: Given | undefined;
   /** The newest cluster version that this node agrees to. */
   readonly newestVersion: number;
   /** The newest cluster version that another member agrees to. It is 0 if that member is not connected. */
@@ -58,8 +59,8 @@ export class LeaderDuties {
   #term: Term = 0;
   /** Monotonic time of the next look at the settings; `Infinity`: a change of them is under way. */
   #configureAtMs = 0;
-  /** The settings are in force, and the timers know it. */
-  #isConfigured = false;
+  /** The retention time that the timers know. */
+  #retentionMs: number | undefined;
   /** Monotonic time of the next look at the followers. */
   #lookAtMs = 0;
   /** Monotonic time of the next attempt to let another member lead. */
@@ -82,7 +83,7 @@ export class LeaderDuties {
     this.#silentSince.clear();
     this.#learners.clear();
     this.#configureAtMs = 0;
-    this.#isConfigured = false;
+    this.#retentionMs = undefined;
     // An old cluster has stopped as a whole. The polls that its nodes have left must not get the runs that wake up now.
     if (isRising(store)) for (const { id } of raft.configuration.members) this.#forget(id, 0);
     this.#configure();
@@ -101,26 +102,33 @@ export class LeaderDuties {
     const nowMs = this.#environment.time.nowMs();
     if (nowMs < this.#lookAtMs) return;
     this.#lookAtMs = nowMs + lookMs;
-    const isConfigured = nowMs >= this.#configureAtMs && this.#configure();
-    if (isConfigured && !this.#isConfigured) void timers.hasten();
-    this.#isConfigured = isConfigured;
+    if (nowMs >= this.#configureAtMs && this.#configure()) this.#followRetention();
     const status = raft.status();
     this.#watchFollowers(status, nowMs);
     this.#promoteLearners(status, nowMs);
     this.#giveWay(status, nowMs);
   }
 
-  /** @returns whether the settings are in force */
+  #followRetention(): void {
+    const { store, timers } = this.#options;
+    const { retentionMs } = (store.get(keys.meta) as Meta).settings;
+    if (retentionMs < (this.#retentionMs ?? Infinity)) void timers.hasten();
+    this.#retentionMs = retentionMs;
+  }
+
+  /** Adds what the settings lack, and raises their version. It changes no other value. @returns whether they are complete */
   #configure(): boolean {
     const term = this.#term;
     const meta = this.#options.store.get(keys.meta) as Meta | undefined;
     const version = this.#agreedVersion(meta);
-    const { settings: own, protection } = this.#options;
-    const { callbackRetryMs = null, ...first } = withProtection(own, protection, meta?.settings ?? {});
-    const settings: Settings = { ...first, callbackRetryMs, version };
+    const { settings: own, given } = this.#options;
+    const { isConverting: _, revision = 0, ...stored }: Partial<Settings> = meta?.settings ?? given ?? {};
+    const callbackRetryMs = stored.callbackRetryMs ?? own.callbackRetryMs ?? null;
+    const wanted: Settings = { ...own, ...stored, callbackRetryMs, version };
     const same =
       meta !== undefined &&
-      (Object.keys(settings) as (keyof Settings)[]).every((name) => meta.settings[name] === settings[name]);
+      (Object.keys(wanted) as (keyof Settings)[]).every((name) => meta.settings[name] === wanted[name]);
+    const settings = { ...wanted, revision: revision + 1 };
     if (same && !meta.settings.isConverting) return true;
     const after = (pauseMs: number) => {
       if (term === this.#term) this.#configureAtMs = this.#environment.time.nowMs() + pauseMs;

@@ -48,6 +48,7 @@ export interface MembersOptions {
   readonly timers: Timers;
   readonly snapshots: { readonly arriving: boolean };
   readonly backupStatus: () => BackupStatus | undefined;
+  readonly settingsStatus: () => NodeStatus["settings"];
   readonly logger: Logger;
   readonly metrics: { readonly leaderChanges: Counter; readonly silenceSeconds: Histogram };
   /** This node was removed from the cluster, for good; called once. */
@@ -133,7 +134,7 @@ export class Members {
       store,
       timers,
       settings: config.settings,
-      protection: config.protection,
+      given: config.given,
       newestVersion: config.clusterVersionMax,
       versionOf: (id) => context.links.versionOf(id),
       forgetAfterMs: forgetAfterTimeouts * electionMs,
@@ -281,6 +282,7 @@ export class Members {
     const { identity, instances, raft, store, version } = this.#options;
     const { role, term, leader, lastIndex, commitIndex } = raft.status();
     const backup = this.#options.backupStatus();
+    const settings = this.#options.settingsStatus();
     return {
       id: this.self.id,
       instance: identity.instance,
@@ -295,6 +297,7 @@ export class Members {
       appliedIndex: store.appliedIndex,
       flushedIndex: store.flushedIndex,
       ...(backup && { backup }),
+      ...(settings && { settings }),
     };
   }
 }

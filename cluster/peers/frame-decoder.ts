@@ -21,14 +21,15 @@ import {
 } from "./frame-encoder.js";
 import { instancePattern } from "../disk/instances.js";
 import { FrameError, MsgpackReader } from "./msgpack-reader.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { BackupStatus, Forward, Frame, NodeStatus, MembershipResponse, MembershipRequest } from "../links.js";
-import { snapshotSteps, alarmKinds, type Alarm } from "../links.js";
+import { snapshotSteps, alarmKinds, type Alarm, type SettingsStatus } from "../links.js";
 
 /** Elections raise the term by one, so they never get this far. A later term would leave no room for elections. */
 const termMax = 2 ** 48;
 const idBytesMax = 512;
 const textBytesMax = 4096;
-const fieldsMax = 26;
+const fieldsMax = 30;
 
 /**
  * @param bytes one whole frame without its length and checksum; the result refers to parts of it
@@ -43,8 +44,8 @@ export function decodeFrame(bytes: Buffer): Frame {
   const fields = reader.array(fieldsMax);
   const kind = oneOf(kinds, reader);
   const isFormat2 = (kind === "status" || kind === "pulses") && fields === fieldCounts[kind] + 1;
-  const isFormat3 = kind === "status" && fields === fieldsWithBackup;
-  if (fields !== fieldCounts[kind] && kind !== "raft" && !isFormat2 && !isFormat3)
+  const hasParts = kind === "status" && [...fieldsWithBackup, ...fieldsWithSettings].includes(fields);
+  if (fields !== fieldCounts[kind] && kind !== "raft" && !isFormat2 && !hasParts)
     throw new FrameError(`${kind} with ${fields} fields`);
   const frame = decodeFields(kind, fields, reader, blobs);
   reader.end();
@@ -53,7 +54,9 @@ export function decodeFrame(bytes: Buffer): Frame {
 }
 
 const fieldCounts = { raft: 0, forward: 5, refused: 5, status: 19, ask: 6, told: 5, snapshot: 6, pulses: 2 } as const;
-const fieldsWithBackup = 26;
+/** After its tokens, a status can have six fields of the backup, and then four of the settings. */
+const fieldsWithBackup = [26, 30];
+const fieldsWithSettings = [24, 30];
 const messageFieldCounts = {
   RequestVote: 9,
   RequestVoteResponse: 7,
@@ -226,7 +229,8 @@ function decodeHint(reader: MsgpackReader): ConflictHint | undefined {
 
 function decodeStatus(reader: MsgpackReader, fields: number): NodeStatus {
   const hasTokens = fields > fieldCounts.status;
-  const hasBackup = fields === fieldsWithBackup;
+  const hasBackup = fieldsWithBackup.includes(fields);
+  const hasSettings = fieldsWithSettings.includes(fields);
   const who = { id: reader.string(idBytesMax), api: reader.string(textBytesMax), role: oneOf(roles, reader) };
   const term = reader.uint(termMax);
   const leader = reader.nil() ? null : reader.string(idBytesMax);
@@ -250,9 +254,17 @@ function decodeStatus(reader: MsgpackReader, fields: number): NodeStatus {
     instances: decodeInstances(reader),
     ...(reader.nil() ? {} : { diskFreeBytes: reader.float() }),
     alarms: decodeAlarms(reader),
-    ...(hasTokens && !(hasBackup && reader.nil()) && { tokens: reader.string(textBytesMax) }),
-    ...(hasBackup && { backup: decodeBackup(reader) }),
+    ...present({
+      tokens: hasTokens && !((hasBackup || hasSettings) && reader.nil()) ? reader.string(textBytesMax) : undefined,
+      backup: hasBackup ? decodeBackup(reader) : undefined,
+      settings: hasSettings ? decodeSettings(reader) : undefined,
+    }),
   };
+}
+
+function decodeSettings(reader: MsgpackReader): SettingsStatus {
+  const text = () => reader.string(textBytesMax);
+  return { backupProof: text(), valuesProof: text(), keyId: text(), outdated: text() };
 }
 
 function decodeBackup(reader: MsgpackReader): BackupStatus {

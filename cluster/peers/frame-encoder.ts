@@ -228,10 +228,12 @@ function encodeStatus(status: NodeStatus, fields: Field[]): void {
   fields.push(status.instance, status.instances.flat());
   fields.push(status.diskFreeBytes ?? null);
   fields.push(status.alarms.flatMap(({ kind, sinceMs, about }) => [alarmKinds.indexOf(kind), sinceMs, about]));
-  const { tokens, backup } = status;
-  if (tokens !== undefined || backup !== undefined) fields.push(tokens ?? null);
+  const { tokens, backup, settings } = status;
+  if (tokens !== undefined || backup !== undefined || settings !== undefined) fields.push(tokens ?? null);
   if (backup !== undefined)
     fields.push(backup.url, backup.isEncrypted, backup.isUploading, backup.index, backup.lagMs, backup.problem);
+  if (settings !== undefined)
+    fields.push(settings.backupProof, settings.valuesProof, settings.keyId, settings.outdated);
 }
 
 function countedPrefixes({ prefixes }: WorkerHeartbeat): (number | string)[] {

@@ -61,6 +61,8 @@ export interface NewNode {
 const logName = "log";
 /** What a restore writes, besides the large values. The file that marks it as unfinished is removed last. */
 const writtenNames = [identityName, `${identityName}.tmp`, logName, incomingName, storeName, unfinishedName];
+/** What an embedded node leaves if it refuses to start next to its backup. */
+const refusedStartNames = ["node.log", "node.log.1", "process-lock"];
 const namesShownMax = 5;
 const readBytes = 1024 * 1024;
 const overlayBytesMax = 32 * 1024 * 1024;
@@ -152,6 +154,7 @@ export async function checkUnused(dir: string): Promise<void> {
     throw new Error(`another restore into ${dir} is running. Wait for its end`);
   const ignored = [
     lostAndFound,
+    ...refusedStartNames,
     ownValuesName,
     `${unfinishedName}.tmp`,
     ...(restorer === undefined ? [] : writtenNames),
@@ -197,7 +200,8 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
       const seed = seedOf(archive, meta.seed, clusterId);
       // The keys of the old cluster's large values have these two parts (values/names.ts).
       const origin = `${header.clusterId}~${markOf(store).slice(0, 8)}`;
-      const settings = { ...meta.settings, restoredFrom: `${meta.settings.restoredFrom ?? ""} ${origin}`.trim() };
+      const restoredFrom = `${meta.settings.restoredFrom ?? ""} ${origin}`.trim();
+      const settings = { ...meta.settings, restoredFrom, isRestored: true };
       store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed, settings } satisfies Meta);
       await endLeasesOfRuns(store, meta.nowMs);
       if (beginsHeld(meta)) {

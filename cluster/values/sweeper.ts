@@ -16,6 +16,7 @@ import type { Time } from "../environment.js";
 import type { BackupStatus } from "../links.js";
 import type { Store } from "../storage.js";
 import { ValuesFolder } from "./folder.js";
+import { copyFromEarlier } from "./move.js";
 import { idOf, isMadeBy, valuesPrefixOf, withoutKeys, type Owner } from "./names.js";
 import { namedIn } from "./scan.js";
 import { hasAnyValues } from "./sources.js";
@@ -33,13 +34,20 @@ export interface SweeperParts {
   readonly fresh: () => Promise<void>;
   /** The statuses of all members that have a continuous backup. */
   readonly backups: () => readonly BackupStatus[];
-  /** Undefined if this node has no continuous backup. */
+  /** Undefined if this node makes no continuous backup. */
   readonly backup: BackupTarget | undefined;
+  /** Undefined if the cluster has no continuous backup. */
+  readonly backupKeepMs: number | undefined;
+  /** The shared store has all values of the earlier ones, so the settings can forget those. */
+  readonly onCopied: () => Promise<void>;
   /** The clock that stamps the entries. */
   readonly stampMs: () => number;
   readonly time: Pick<Time, "nowMs">;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
+
+/** Other times than those in force, for a dry run. */
+export type KeepTimes = Partial<Record<"valuesKeepMs" | "backupKeepMs", number>>;
 
 const sweepMs = 86_400_000;
 /** How often the leader looks whether a sweep is due. */
@@ -49,6 +57,7 @@ const backupWait = { pauseMs: 250, pausesMax: 240 } as const;
 /** Sweeps that run or wait for their turn. */
 const sweepsMax = 4;
 const moveRetryMsMax = 10_000;
+const copyRetryMsMax = 300_000;
 /** A backup ends at most a day behind its last snapshot, unless snapshots have failed. */
 const behindSnapshotMsMax = 2 * 86_400_000;
 
@@ -57,6 +66,7 @@ export class Sweeper {
   readonly #stop = new AbortController();
   readonly #job: Job;
   readonly #move: Job;
+  readonly #copy: Job;
   #hasMoved = false;
   readonly #presence: Presence;
   #queue: Promise<unknown> = Promise.resolve();
@@ -92,6 +102,16 @@ export class Sweeper {
       signal,
       run: () => this.#moveRestored().catch(refuseForStore),
     });
+    this.#copy = new Job({
+      name: "sweep",
+      what: "copy the large values of the earlier store",
+      intervalMs: lookMs,
+      retryMsMax: copyRetryMsMax,
+      time,
+      logger,
+      signal,
+      run: () => this.#copyEarlier().catch(refuseForStore),
+    });
     const mailbox = { store: target.stores[0], key: valuesPrefixOf(owner().clusterId) + questionName, signal };
     this.#presence = new Presence(mailbox, ({ mark }) => mark === undefined || mark === owner().mark, time);
   }
@@ -100,6 +120,7 @@ export class Sweeper {
     const { target, owner, isOnDuty } = this.#parts;
     if (!this.#hasMoved && owner().mark !== "") this.#move.tick();
     if (!isOnDuty()) return;
+    if (target.earlier?.length) this.#copy.tick();
     this.#job.tick();
     if (target.stores[0] !== target.local) this.#presence.tick();
   }
@@ -108,19 +129,19 @@ export class Sweeper {
    * Sweeps after the sweeps that were requested earlier.
    * @throws SlctError `no_store`, `overloaded`, `no_leader`
    */
-  async sweep(isDryRun: boolean): Promise<SweepOut> {
+  async sweep(isDryRun: boolean, times: KeepTimes = {}): Promise<SweepOut> {
     if (this.#queued >= sweepsMax)
       throw new SlctError("overloaded", `${sweepsMax} sweeps run or wait on this node. Its log says when one ends.`);
     this.#queued++;
-    const done = this.#queue.then(() => this.#sweepNow(isDryRun)).finally(() => this.#queued--);
+    const done = this.#queue.then(() => this.#sweepNow(isDryRun, times)).finally(() => this.#queued--);
     this.#queue = done.catch(() => undefined);
     return done.catch(refuseForStore);
   }
 
   /** Breaks off all sweeps. Await it before the store is closed. */
   async close(): Promise<void> {
-    this.#stop.abort(new SlctError("no_leader", "This node stops, and has broken off the sweep."));
-    await Promise.all([this.#job.idle, this.#move.idle, this.#presence.idle, this.#queue]);
+    this.#stop.abort(new SlctError("no_leader", "This node stops or has new settings, and has broken off the sweep."));
+    await Promise.all([this.#job.idle, this.#move.idle, this.#copy.idle, this.#presence.idle, this.#queue]);
   }
 
   /** Every node does this, because each one has got the values from its restore. */
@@ -131,9 +152,23 @@ export class Sweeper {
     if (count > 0) logger.info({ event: "values.taken", count }, "took over the restored large values");
   }
 
+  async #copyEarlier(): Promise<void> {
+    const { target, owner, fresh, onCopied } = this.#parts;
+    await fresh();
+    const parts = { ...this.#parts, ...target, owner: owner(), signal: this.#stop.signal };
+    for (const earlier of target.earlier ?? []) await copyFromEarlier(parts, earlier);
+    await onCopied();
+  }
+
+  /** The stores in which the sweep deletes. */
+  get #swept(): ObjectStore[] {
+    const { stores, earlier = [] } = this.#parts.target;
+    return stores.filter((store) => !earlier.includes(store));
+  }
+
   async #sweepIfDue(): Promise<void> {
-    const { target, store, stampMs } = this.#parts;
-    const notes = await Promise.all(target.stores.map((one) => this.#folderIn(one).readNote()));
+    const { store, stampMs } = this.#parts;
+    const notes = await Promise.all(this.#swept.map((one) => this.#folderIn(one).readNote()));
     this.#sweptMs ??= Math.max(0, ...notes.map((note) => note?.sweptMs ?? 0));
     const isRecent = Math.abs(stampMs() - this.#sweptMs) < sweepMs;
     if (isRecent && !notes.some((note) => isSetBack(note, { index: store.appliedIndex }))) return;
@@ -142,19 +177,19 @@ export class Sweeper {
     await this.sweep(false);
   }
 
-  async #sweepNow(isDryRun: boolean): Promise<SweepOut> {
+  async #sweepNow(isDryRun: boolean, times: KeepTimes): Promise<SweepOut> {
     const { target, backup, owner, stampMs, logger } = this.#parts;
     const { signal } = this.#stop;
     signal.throwIfAborted();
     if (owner().mark === "") throw new SlctError("no_leader", "This node is not ready. Try another node.");
     const begunMs = stampMs();
     const swept = await sweep({
-      folders: await Promise.all(target.stores.map((store) => this.#sweptIn(store))),
+      folders: await Promise.all(this.#swept.map((store) => this.#sweptIn(store))),
       // A backup that does not work may be that of another cluster of this ID.
       copies: this.#rule().obstacle ? undefined : backup && ValuesFolder.ofCopies(backup.objects, owner(), signal),
-      hasAny: () => hasAnyValues(target.stores, signal),
+      hasAny: () => hasAnyValues(this.#swept, signal),
       scan: () => this.#scan(),
-      rule: () => this.#rule(),
+      rule: () => this.#rule(times),
       takeOver: (key) => takeOver({ ...target, owner: owner(), signal }, key, isDryRun),
       onCopiesError: (error) => {
         signal.throwIfAborted();
@@ -214,19 +249,16 @@ export class Sweeper {
     }
   }
 
-  #rule(): Rule {
-    const { target, backups, backup, stampMs } = this.#parts;
-    const backupReachMs = backup && reachMsOf(backup);
+  #rule(times: KeepTimes = {}): Rule {
+    const { target, backups, backupKeepMs, stampMs } = this.#parts;
+    const backupReachMs = backupKeepMs === undefined ? 0 : reachMsOf(times.backupKeepMs ?? backupKeepMs);
     const all = backups();
     const working = all.find(({ isUploading, index }) => isUploading && index > 0);
-    const rule = { nowMs: stampMs(), keepMs: Math.max(target.keepMs, backupReachMs ?? 0), lagMs: working?.lagMs ?? 0 };
-    if (all.length > 0 && backupReachMs === undefined)
-      return {
-        ...rule,
-        obstacle: "other nodes have --backup-to, and this one does not know how far their backup reaches",
-      };
-    if (all.length > 0 && working === undefined)
-      return { ...rule, obstacle: "the continuous backup does not reach the present, and a restore may need them" };
-    return { ...rule, obstacle: undefined };
+    const keepMs = Math.max(times.valuesKeepMs ?? target.keepMs, backupReachMs);
+    const isBehind = (backupKeepMs !== undefined || all.length > 0) && working === undefined;
+    const obstacle = isBehind
+      ? "the continuous backup does not reach the present, and a restore may need them"
+      : undefined;
+    return { nowMs: stampMs(), keepMs, lagMs: working?.lagMs ?? 0, obstacle };
   }
 }

@@ -13,8 +13,10 @@ import { findValue } from "./sources.js";
 export interface ValuesTarget {
   /** The first one gets new values. The others have older ones. */
   readonly stores: readonly [ObjectStore, ...ObjectStore[]];
+  /** Those of them that were replaced. They are only read, until the leader has copied their values. */
+  readonly earlier?: readonly ObjectStore[];
   /** The one of them that is in the data directory. A restore puts the values there. */
-  readonly local?: ObjectStore;
+  readonly local?: ObjectStore | undefined;
   /** Set if new values must be encrypted: the folder for their temporary files. */
   readonly encryptsIn?: string | undefined;
   /** A value is deleted when no record has named it for so long. */

@@ -17,7 +17,7 @@ import { keyText, type Key } from "../../protocol/large-values.js";
 import { countText } from "../../runs/views/phrase.js";
 import { isSlctError } from "../../sdk/client.js";
 import type { Transport } from "../../sdk/client/transport.js";
-import { localValuesOf } from "../node/config.js";
+import { localValuesOf } from "../node/stores.js";
 import { isRefusedByStore } from "./download.js";
 import { exitCodeOf, exits, noteOf, Stopped } from "./errors.js";
 

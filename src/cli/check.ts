@@ -9,18 +9,18 @@ import { dirname, join, resolve } from "node:path";
 import { Readable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { urlHost } from "../../api/wire/addresses.js";
-import type { BackupTarget } from "../../cluster/backup/uploader.js";
 import type { NodeConfig } from "../../cluster/config.js";
 import { findIdentity, readIdentity } from "../../cluster/disk/identity.js";
 import { skewMsMax } from "../../cluster/health/cluster-clock.js";
 import { spaceOf } from "../../cluster/health/disk-space.js";
 import { valuesPrefixOf } from "../../cluster/values/names.js";
-import type { ValuesTarget } from "../../cluster/values/value-store.js";
+import { openObjectStore } from "../../cluster/object-store/open.js";
 import type { ObjectStore } from "../../cluster/object-store/store.js";
 import { parseConfig } from "../node/config.js";
 import { readCertificate, readPeerKeys, readTokens, type Reader } from "../node/files.js";
-import { withMountChecks } from "../node/mounted-folders.js";
 import { listeningHost } from "../../cluster/peers/dialer.js";
+import { withMountCheck } from "../node/mounted-folders.js";
+import { localValuesOf } from "../node/stores.js";
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
@@ -52,8 +52,11 @@ export async function check(
   signal: AbortSignal,
 ): Promise<number> {
   const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
-  const config = parseConfig({ argv, env: { ...storeVariables(), ...file.variables } });
-  const { node, api, backup, largeValues, warnings } = withMountChecks(config, false);
+  const env = { ...storeVariables(), ...file.variables };
+  const config = parseConfig({ argv, env });
+  const { node, api, stores, warnings } = config;
+  const { backupTo, valuesTo } = node.given ?? {};
+  const open = (url: string) => withMountCheck(openObjectStore(url, env), node, false);
   const { tokensFile, tls } = api;
   const { peerKeyFile, members, id } = node;
   const doubts = [...file.warnings, ...warnings];
@@ -68,8 +71,9 @@ export async function check(
   if (peerKeyFile) checks["peer keys"] = () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}`;
   if (tls) checks["certificate"] = () => checkCertificate(tls);
   checks["disk"] = () => checkDisk(node);
-  if (backup) checks["backup"] = () => checkBackup(backup, node, signal);
-  if (largeValues) checks["large values"] = () => checkValues(largeValues, node, signal);
+  if (backupTo) checks["backup"] = () => checkBackup(open(backupTo), stores.keys.length > 0, node, signal);
+  if (valuesTo || stores.writesLocal)
+    checks["large values"] = () => checkValues(open(valuesTo || localValuesOf(node.dataDir)), node, signal);
   checks["API port"] = () => checkPort(`${urlHost(api.host)}:${api.port}`, node);
   for (const member of members) {
     if (member.id === id) checks["peer port"] = () => checkPort(node.peerListen ?? member.peer, node);
@@ -132,19 +136,16 @@ function storeVariables(): NodeJS.ProcessEnv {
 }
 
 async function checkBackup(
-  { objects, keys }: BackupTarget,
+  objects: ObjectStore,
+  isEncrypted: boolean,
   { clusterId }: NodeConfig,
   signal: AbortSignal,
 ): Promise<string> {
   const text = await checkStore(objects, `${clusterId}/`, signal, (key) => objects.put(key, sample, { signal }));
-  return keys.length > 0 ? `${text}, encrypted` : text;
+  return isEncrypted ? `${text}, encrypted` : text;
 }
 
-function checkValues(
-  { stores: [objects] }: ValuesTarget,
-  { clusterId }: NodeConfig,
-  signal: AbortSignal,
-): Promise<string> {
+function checkValues(objects: ObjectStore, { clusterId }: NodeConfig, signal: AbortSignal): Promise<string> {
   const sha256 = createHash("sha256").update(sample).digest("hex");
   const upload = { bytes: sample.length, sha256, chunks: Readable.from([sample]) };
   return checkStore(objects, valuesPrefixOf(clusterId), signal, (key) => objects.putStream(key, upload, { signal }));

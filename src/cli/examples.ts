@@ -79,6 +79,10 @@ slct init 10.0.0.1 10.0.0.2 10.0.0.3 --from .slct-data --out prod
 slct member add n4=10.0.0.4 && slct wait --healthy
 slct member move n3=10.0.0.9:7001=http://10.0.0.9:8081
 slct lead n2 && slct member rm n1
+slct config
+slct config get retention
+slct config set retention 30d --dry-run
+slct config set values-to s3://acme-slct/values --copy
 slct value get KEY --out report.json
 slct value sweep --dry-run
 slct backup prod.slctarc

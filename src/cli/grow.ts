@@ -59,9 +59,10 @@ async function valuesTextOf(dir: string, before: string | undefined, given: stri
     const advice = "Add --values-to URL: a bucket, or a folder that all nodes share. You then copy the values there.";
     throw new UsageError(`${own} has large values, and the cluster needs a store for them`, advice);
   }
-  if (!url) return "The cluster has no store for large values. To give it one, set SLCT_VALUES_TO on all nodes.\n";
+  if (!url) return "The cluster has no store for large values. To give it one: slct config set values-to URL\n";
   const shown = (text: string) => openObjectStore(text, process.env).url;
-  const sources = [...(done === true ? [] : [own]), ...(before && before !== url ? [shown(before)] : [])];
-  const lines = sources.map((from) => `First copy the large values: all that is in ${from} to ${shown(url)}.\n`);
+  const lines = done === true ? [] : [`First copy the large values: all that is in ${own} to ${shown(url)}.\n`];
+  if (before && before !== url)
+    lines.push(`The cluster uses ${shown(before)} until you run: slct config set values-to '${url}' --copy\n`);
   return lines.join("") + (url.startsWith("file:") ? `All nodes must share the folder of ${shown(url)}.\n` : "");
 }

@@ -23,6 +23,7 @@ const commandsByPage: Readonly<Record<string, readonly string[]>> = {
   "api/reference.md": ["chan", "state", "events"],
   "embedded.md": ["embed"],
   "production.md": ["init", "check", "serve"],
+  "configuration.md": ["config"],
   "security.md": ["token"],
   "backup.md": ["backup", "restore", "run export", "value sweep"],
   "operations.md": ["status", "wait", "member", "lead", "hold", "release"],

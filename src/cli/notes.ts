@@ -173,6 +173,12 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
   "slct member move": [needsAdmin],
   "slct member rm": [needsAdmin],
   "slct lead": [needsAdmin],
+  "slct config get": [needsAdmin],
+  "slct config set": [
+    needsAdmin,
+    "A time needs a unit, such as 36h or 30d. The value `off` switches a store off. A shorter retention time deletes ended runs at once, and a longer one applies to runs that end later.",
+    "The node that gets the command checks that it can write to a new store. It refuses a store of large values that lacks a value which a run needs, unless you give --copy or --force.",
+  ],
   "slct backup": [
     `${needsAdmin} \`verify\` and --data-dir need no running cluster and no token.`,
     "A large value that cannot be read gets a warning. `GET /cluster/backup` has only the records, as a file of --without-values does. A backup with --stale may lack the last writes, which --data-dir keeps. A node makes two backups at a time. It aborts one that nobody reads for a minute, or that takes six hours.",

@@ -6,6 +6,7 @@ import { hideSecrets } from "../../sdk/values/errors.js";
 import { key } from "./arguments.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
+import { addConfig } from "./commands/config.js";
 import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
 import { addDefinitions } from "./commands/definitions.js";
@@ -31,7 +32,7 @@ const groups = {
   "Channels:": [addValues, addChannels],
   "States:": [addStates, addTimers, addEvents],
   "Nodes:": [addNodes, addHost, addTokens],
-  "Cluster:": [addCluster, addHolds, addLargeValues],
+  "Cluster:": [addCluster, addConfig, addHolds, addLargeValues],
   "Your shell:": [addContexts],
 };
 

@@ -1,10 +1,11 @@
 /**
- * Tells the operator of a restore which options have protected the data of the old cluster.
+ * Tells the operator of a restore which stores the new cluster takes from its backup.
  */
 import type { Contents } from "../../cluster/backup-contents.js";
-import { flagOf, options, variableOf } from "../node/options.js";
+import { placeKeys } from "../../cluster/settings/rules.js";
+import { settingRows } from "../../protocol/config.js";
+import { variableOf } from "../node/options.js";
 import { noteOf } from "./errors.js";
-import { spanText } from "./text.js";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
@@ -14,32 +15,18 @@ export interface NewSettings {
   readonly isEmbedded: boolean;
 }
 
-const times = [
-  ["retentionMs", "retentionMs"],
-  ["requestMemoryMs", "requestMemoryMs"],
-  ["backupKeep", "backupKeepMs"],
-  ["valuesKeep", "valuesKeepMs"],
-] as const;
-const places = ["backupTo", "backupKeyFile", "valuesTo"] as const;
-
-/** Empty if the new node has all that the old cluster had. */
+/** Empty if the new node names all stores that the old cluster had. */
 export function optionsText({ settings, needs }: Contents, { variables, isEmbedded }: NewSettings): string {
   const isAbsent = (option: string) => variables[variableOf(option)] === undefined;
-  const spelled = (option: string) => (isEmbedded ? option : `--${flagOf(option)}`);
-  const kept = times.flatMap(([option, field]) => {
-    const { read, default: usual = "" } = options[option];
-    const ms = settings[field] ?? 0;
-    return ms > read(usual) && isAbsent(option) ? [`${spelled(option)} (${spanText(ms)})`] : [];
-  });
-  const lost = places
-    .filter((option) => Boolean(settings[option]) && isAbsent(option))
-    .map((option) => `${spelled(option)} ${settings[option]}`);
-  // An embedded node has a store in its folder.
-  if (needs.length > 0 && !isEmbedded && !settings.valuesTo && isAbsent("valuesTo"))
-    lost.push("--values-to with any URL, because the runs have large values");
-  const receiver = isEmbedded ? "embed" : "the new nodes";
+  // An embedded node keeps its values in its folder, unless its program names a store.
+  const kept = placeKeys
+    .filter((key) => Boolean(settings[key]) && isAbsent(key) && !(isEmbedded && key === "valuesTo"))
+    .map((key) => `${isEmbedded ? key : settingRows[key].flag} ${settings[key]}`);
+  const receiver = isEmbedded ? "embed" : "its nodes";
+  const keptText = `the new cluster has the settings of the backup. It also uses these, unless you give ${receiver} others, or empty ones, at the first start:`;
+  const lacksStore = needs.length > 0 && !isEmbedded && !settings.valuesTo && isAbsent("valuesTo");
   return [
-    kept.length === 0 ? "" : noteOf(`the new cluster keeps these times until you give others: ${kept.join(", ")}`),
-    lost.length === 0 ? "" : noteOf(`the old cluster had these options. Give them to ${receiver} too:`, ...lost),
+    kept.length === 0 ? "" : noteOf(keptText, ...kept),
+    lacksStore ? noteOf("the runs have large values, so give the new nodes --values-to with any URL") : "",
   ].join("");
 }

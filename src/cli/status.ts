@@ -91,5 +91,8 @@ export function statusText(cluster: ClusterOut, out: Output): string {
   const lines = [`${visible(ID)}, cluster version ${ClusterVersion}: ${verdict}`, ...Problems.map(visible)];
   const backup = cluster.Backup === undefined ? "" : `${visible(backupText(cluster.Backup))}\n`;
   const holds = holdLines(cluster.Holds ?? []).map((line) => `${line}\n`);
-  return `${members}\n${backup}${holds.join("")}${lines.join("\n  ")}\n`;
+  const notes = Nodes.map(({ ID: id, OutdatedFlags: flags }) =>
+    flags === undefined ? "" : `${visible(`${id} differs: ${flags}. The flag has no effect, so remove it`)}\n`,
+  );
+  return `${members}\n${backup}${notes.join("")}${holds.join("")}${lines.join("\n  ")}\n`;
 }

@@ -73,7 +73,8 @@ export interface Embedded {
  * - If you delete the folder, the node ends, and the next `embed` begins with no data.
  *
  * The folder remembers `backupTo`, `backupKeyFile` and `valuesTo`. It also remembers a `retentionMs`, `backupKeep` or
- * `valuesKeep` that is longer than the default. To change a key file or the credentials of a bucket, restart the
+ * `valuesKeep` that is longer than the default. With another `valuesTo`, the node copies its large values. A new folder
+ * does not start next to the backup of another one. To change a key file or the credentials of a bucket, restart the
  * program that names them. A copy of a folder does not write to the backup of its original, and warns.
  *
  * All programs of a folder, including the command, must run as the same user. That user can read the token and the

@@ -33,6 +33,10 @@ export function newClusterId(): string {
   return `embedded-${randomBytes(8).toString("hex")}`;
 }
 
+export function isEmbeddedId(clusterId: string): boolean {
+  return /^embedded-[0-9a-f]{16}$/.test(clusterId);
+}
+
 /**
  * Creates the folder if it is missing, and checks it.
  * @returns its path without symbolic links
@@ -71,7 +75,7 @@ export function problemOf(dir: string): string | undefined {
   const connect = "Connect to it with createClient({ endpoints, token })";
   if (names.includes("cluster.json"))
     return `${dir} has the local cluster of npm start or slct dev. ${connect}, or give embed another dir.`;
-  if (identity !== undefined && !/^embedded-[0-9a-f]{16}$/.test(identity.clusterId))
+  if (identity !== undefined && !isEmbeddedId(identity.clusterId))
     return `${dir} is the data directory of node ${identity.nodeId} of cluster ${identity.clusterId}, which slct serve runs. ${connect}, or give embed another dir.`;
   if (identity !== undefined && hasGrown(identity))
     return `${dir} has become node ${identity.nodeId} of a cluster, which slct serve runs. ${connect} in place of embed.`;

@@ -15,7 +15,7 @@ import { newToken } from "../cli/token.js";
 import { idleSignals } from "../node/signals.js";
 import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
 import { saltVariable } from "./fingerprint.js";
-import { fileNames, newClusterId, nodeId, problemOf } from "./folder.js";
+import { fileNames, isEmbeddedId, newClusterId, nodeId, problemOf } from "./folder.js";
 import { findInstallation } from "./installation.js";
 import { rotateLog } from "./log-file.js";
 import { exitLocked } from "./messages.js";
@@ -54,6 +54,7 @@ async function run(): Promise<void> {
   process.once("exit", () => lock);
   const problem = problemOf(dir);
   if (problem !== undefined) throw new Error(problem);
+  await checkBackup();
   const users = new Users({ dir, fingerprint });
   const endpoint = await takeFolder(users);
   const hasSecrets = Object.keys(endpoint.settings).some((name) => name.startsWith("SLCT_CALLBACK_SECRETS"));
@@ -70,6 +71,7 @@ async function run(): Promise<void> {
   const { runProgram } = await import("../node/program.js");
   // With only one token the lines of changes tell nothing, and they would push all others out of the log.
   const stop = await runProgram({
+    isEmbedded: true,
     openLinks: noLinks,
     audits: false,
     onStopping: () => users.onStopping(),
@@ -79,6 +81,15 @@ async function run(): Promise<void> {
     watchFolder(endpoint);
     stop?.(reason);
   });
+}
+
+/** It comes before the first file of the folder, so that a restore can still fill it. */
+async function checkBackup(): Promise<void> {
+  const { SLCT_BACKUP_TO: url, SLCT_BACKUP_KEY_FILE: keyFile } = process.env;
+  const isKnown = readIdentity(dir) !== undefined && readEndpoint(dir)?.settings["SLCT_BACKUP_TO"] === url;
+  if (!url || isKnown) return;
+  const { checkEmbedded } = await import("../node/lost-data.js");
+  await checkEmbedded({ dir, url, keyFile, isEmbeddedId }, process.env);
 }
 
 /** Large values go into the folder, unless the program names a store. Those that are in the folder stay readable. */

@@ -23,7 +23,6 @@ const toldEvents: readonly unknown[] = [
   "backup.unfinished",
   "backup.vanished",
   "backup.others",
-  "options.absent",
   "values.failed",
 ];
 

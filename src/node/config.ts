@@ -7,28 +7,23 @@ import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { present } from "../../protocol/frozen/present.js";
 import type { ApiLimits } from "../../api/rules.js";
-import { resolve, sep } from "node:path";
-import type { BackupTarget } from "../../cluster/backup/uploader.js";
-import type { NodeConfig, Protection } from "../../cluster/config.js";
-import { ownValuesName } from "../../cluster/disk/directory.js";
-import type { ValuesTarget } from "../../cluster/values/value-store.js";
+import { resolve } from "node:path";
+import type { Given, NodeConfig } from "../../cluster/config.js";
 import { parseAllow } from "../../cluster/callbacks/guard.js";
 import { urlHost } from "../../api/wire/addresses.js";
 import { entryBytesMax } from "../../cluster/codec.js";
-import { folderOf, openApart, openObjectStore } from "../../cluster/object-store/open.js";
+import { openObjectStore } from "../../cluster/object-store/open.js";
 import { nearest } from "../../protocol/near.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { exposuresOf } from "./exposure.js";
 import { SecretError, type Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
+import { absoluteUrl, isInside, localValuesOf, type StoreOptions } from "./stores.js";
 
 export interface Config {
   readonly node: NodeConfig;
   readonly api: ApiConfig;
-  /** The continuous backup, if the node has one. */
-  readonly backup?: BackupTarget;
-  /** The store for large values, if the node has one. */
-  readonly largeValues?: ValuesTarget;
+  readonly stores: StoreOptions;
   readonly logLevel: Values["logLevel"];
   readonly logFormat: Values["logFormat"];
   /** Values that the node lowers or ignores, for its log. */
@@ -81,38 +76,36 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
     else if (!given) problems.push(`--${flagOf(name)} (or ${variableOf(name)}) is missing: ${option.about}`);
   }
   readSecretsFile(values, problems);
-  const backup = readBackup(values, source.env, problems);
-  const largeValues = readLargeValues(values, backup, source.env, problems);
+  const keys = checkStores(values, source.env, problems);
   problems.push(...contradictions(values));
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
   if (isGiven("peerTls") && values["peerTls"] === "require" && values["peerKeyFile"] === undefined)
     problems.push("--peer-key-file is missing: --peer-tls require needs a key");
   if (problems.length > 0) throw new ConfigError(problems);
   const config = assemble(values as Values);
-  const node = { ...config.node, protection: protectionOf(values as Values, isGiven) };
-  return { ...config, node, ...(backup && { backup }), ...(largeValues && { largeValues }) };
+  const { valuesTo = "", dataDir, backupIntervalMs } = values as Values;
+  const writesLocal = absoluteUrl(valuesTo) === localValuesOf(dataDir);
+  const given = givenOf(values as Values, isGiven);
+  const node = { ...config.node, given: writesLocal ? { ...given, valuesTo: "" } : given };
+  return { ...config, node, stores: { keys, writesLocal, backupIntervalMs } };
 }
 
-function protectionOf(values: Values, isGiven: (name: OptionName) => boolean): Protection {
-  const { retentionMs, requestMemoryMs, backupTo, backupKeyFile, valuesTo, dataDir } = values;
-  // Paths are made absolute, because a restore may run in another working directory.
-  const absolute = (url = "") => (url.startsWith("file:") ? `file:${folderOf(url)}` : url);
-  const isLocal = absolute(valuesTo) === localValuesOf(dataDir);
-  const ifGiven = <T>(name: Parameters<typeof isGiven>[0], value: T) => (isGiven(name) ? value : undefined);
+function givenOf(values: Values, isGiven: (name: OptionName) => boolean): Given {
+  const ifGiven = <Name extends OptionName>(name: Name) => (isGiven(name) ? values[name] : undefined);
+  const { backupTo = "", backupKeyFile = "", valuesTo = "" } = values;
   return present({
-    retentionMs: ifGiven("retentionMs", retentionMs),
-    requestMemoryMs: ifGiven("requestMemoryMs", requestMemoryMs),
-    backupKeepMs: ifGiven("backupKeep", values.backupKeep),
-    valuesKeepMs: ifGiven("valuesKeep", values.valuesKeep),
-    backupTo: ifGiven("backupTo", absolute(backupTo)),
-    backupKeyFile: backupTo ? ifGiven("backupKeyFile", backupKeyFile ? resolve(backupKeyFile) : "") : undefined,
-    valuesTo: ifGiven("valuesTo", isLocal ? "" : absolute(valuesTo)),
+    retentionMs: ifGiven("retentionMs"),
+    requestMemoryMs: ifGiven("requestMemoryMs"),
+    attemptsMax: ifGiven("attemptsMax"),
+    selectsMax: ifGiven("selectsMax"),
+    callbackLeaseMs: ifGiven("callbackLeaseMs"),
+    callbackRetryMs: ifGiven("callbackRetryMs"),
+    backupKeepMs: ifGiven("backupKeep"),
+    valuesKeepMs: ifGiven("valuesKeep"),
+    backupTo: isGiven("backupTo") ? absoluteUrl(backupTo) : undefined,
+    backupKeyFile: isGiven("backupKeyFile") ? backupKeyFile && resolve(backupKeyFile) : undefined,
+    valuesTo: isGiven("valuesTo") ? absoluteUrl(valuesTo) : undefined,
   });
-}
-
-/** The URL of the large values in a data directory. */
-export function localValuesOf(dataDir: string): string {
-  return `file:${resolve(dataDir, ownValuesName)}`;
 }
 
 /** Reads the keys of callbacks, if they are in a file. */
@@ -129,10 +122,12 @@ function readSecretsFile(values: Partial<Values>, problems: string[]): void {
   }
 }
 
-/** Reads the keys of the backup. It makes no request to the store: a node starts also while that is down. */
-function readBackup(values: Partial<Values>, env: Variables, problems: string[]): BackupTarget | undefined {
-  const { backupTo, backupKeyFile, backupIntervalMs: intervalMs = 0, backupKeep: keepMs = 0 } = values;
-  if (backupTo === undefined) return undefined;
+/**
+ * Checks the form of the URLs. It makes no request to a store: a node starts also while that is down.
+ * @returns the keys of the backup
+ */
+function checkStores(values: Partial<Values>, env: Variables, problems: string[]): StoreOptions["keys"] {
+  const { backupTo, backupKeyFile, valuesTo, dataDir } = values;
   const attempt = <T>(flag: string, read: () => T): T | undefined => {
     try {
       return read();
@@ -140,47 +135,25 @@ function readBackup(values: Partial<Values>, env: Variables, problems: string[])
       return void problems.push(`${flag}: ${(error as Error).message}`);
     }
   };
-  const objects = attempt("--backup-to", () => openApart(backupTo, env));
-  const isInside = objects?.url.startsWith("file:") && isWithin(folderOf(backupTo), values.dataDir);
-  if (isInside) problems.push("--backup-to is inside --data-dir, and would be lost with it: name another disk");
+  if (
+    backupTo &&
+    attempt("--backup-to", () => openObjectStore(backupTo, env)) &&
+    dataDir &&
+    isInside(backupTo, dataDir)
+  )
+    problems.push("--backup-to is inside --data-dir, and would be lost with it: name another disk");
   const keys = attempt("--backup-key-file", () => readBackupKeys(backupKeyFile));
-  return objects && keys && { objects, keys, intervalMs, keepMs };
-}
-
-function isWithin(path: string, dir: string | undefined): boolean {
-  return dir !== undefined && (path + sep).startsWith(resolve(dir) + sep);
-}
-
-/** Reads the options for large values. It only checks their form, and makes no request to the store. */
-function readLargeValues(
-  values: Partial<Values>,
-  backup: BackupTarget | undefined,
-  env: Variables,
-  problems: string[],
-): ValuesTarget | undefined {
-  const { valuesTo, valuesKeep: keepMs = 0, dataDir = "" } = values;
-  if (valuesTo === undefined) return undefined;
-  try {
-    const named = openApart(valuesTo, env);
-    const local = openObjectStore(localValuesOf(dataDir), env);
-    const isLocal = valuesTo.startsWith("file:") && folderOf(valuesTo) === folderOf(local.url);
-    const isCovered =
-      backup !== undefined && backup.keys.length > 0 && `${named.url}/`.startsWith(`${backup.objects.url}/`);
-    return { stores: isLocal ? [local] : [named, local], local, keepMs, ...(isCovered && { encryptsIn: dataDir }) };
-  } catch (error) {
-    return void problems.push(`--values-to: ${(error as Error).message}`);
-  }
+  if (valuesTo) attempt("--values-to", () => openObjectStore(valuesTo, env));
+  return keys ?? [];
 }
 
 /** Options for data that go into one log entry. A larger value is allowed, but has no effect. */
 const entryOptions = ["bodyBytesMax", "callbackResponseBytesMax"] as const;
 
 function warningsOf(values: Values): string[] {
-  const lowered = entryOptions
+  return entryOptions
     .filter((name) => values[name] > entryBytesMax)
     .map((name) => `--${flagOf(name)} is ${values[name]}, but an entry of the log has at most ${entryBytesMax} bytes`);
-  const isKeyUnused = values.backupKeyFile !== undefined && values.backupTo === undefined;
-  return [...lowered, ...(isKeyUnused ? ["--backup-key-file has no effect without --backup-to"] : [])];
 }
 
 /** Problems between values. A value that is wrong itself is absent here, and reported already. */
@@ -236,7 +209,7 @@ function destinationProblems(callbackAllow: readonly string[]): string[] {
   });
 }
 
-function assemble(values: Values): Config {
+function assemble(values: Values): Omit<Config, "stores"> {
   const { id, port } = values;
   const host = values.host.replace(/^\[(.*)\]$/, "$1");
   const scheme = values.tlsCert === undefined ? "http" : "https";
@@ -269,10 +242,7 @@ function assemble(values: Values): Config {
       members: values.members.length === 0 ? [alone] : values.members,
       electionTicks: ticks(values.electionTimeoutMs),
       heartbeatTicks: ticks(values.heartbeatMs),
-      settings: {
-        ...pick(values, ["attemptsMax", "retentionMs", "requestMemoryMs", "selectsMax", "callbackLeaseMs"]),
-        callbackRetryMs: values.callbackRetryMs,
-      },
+      settings: settingsOf(values),
       callback: callbackOf(values),
     },
     api: {
@@ -303,6 +273,15 @@ function assemble(values: Values): Config {
     logFormat: values.logFormat,
     warnings: warningsOf(values),
     exposures: exposuresOf(values, (values.members.find((member) => member.id === id) ?? alone).peer),
+  };
+}
+
+function settingsOf(values: Values): NodeConfig["settings"] {
+  return {
+    ...pick(values, ["attemptsMax", "retentionMs", "requestMemoryMs", "selectsMax", "callbackLeaseMs"]),
+    callbackRetryMs: values.callbackRetryMs,
+    backupKeepMs: values.backupKeep,
+    valuesKeepMs: values.valuesKeep,
   };
 }
 

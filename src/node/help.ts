@@ -2,6 +2,7 @@
  * The table of options, for `--help` and for docs/configuration.md.
  */
 import { join } from "node:path";
+import { settingKeys, settingRows } from "../../protocol/config.js";
 import { notes } from "./notes.js";
 import type { Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName } from "./options.js";
@@ -58,8 +59,7 @@ export function configurationPage(): string {
     "- An option with the unit `yes · no` is a switch. Write `--join`, `--join=yes` or `SLCT_JOIN=yes`, but not `--join yes`.",
     "- In the file of `--settings`, each line is `NAME=value`, with the quotes and comments of a shell. Nothing is expanded.",
     "  Variables of Node.js itself, such as `NODE_OPTIONS`, must be in the environment.",
-    "- The cluster uses the leader's values of these options, so give all nodes the same ones: `--retention-ms`,",
-    "  `--attempts-max`, `--request-memory-ms`, `--selects-max`, `--callback-lease-ms` and `--callback-retry-ms`.",
+    "- Some options only give a new cluster its [settings](#settings-of-the-cluster). `slct config` changes those.",
     "- A node ignores the variables that Kubernetes makes for a service named `slct` or `slct-…`, such as `SLCT_PORT=tcp://…`.",
     "- Before you change the times of elections, read [leaders, stalls and clocks](operations.md#leaders-stalls-and-clocks).",
     "",
@@ -67,11 +67,39 @@ export function configurationPage(): string {
     "|---|---|---|---|---|",
     ...rows,
     "",
+    ...settingsLines,
     "## Details of options",
     "",
     ...names.flatMap(notesOf),
   ].join("\n");
 }
+
+const settingsLines = [
+  "## Settings of the cluster",
+  "",
+  "These settings are records of the cluster, so all members, each backup and each restored cluster have them. `slct config` shows them, and `slct config set` changes one without a restart.",
+  "",
+  "```sh",
+  "slct config",
+  "slct config set retention 30d --dry-run    # says what a shorter time would delete",
+  "slct config set retention 30d",
+  "```",
+  "",
+  "| setting | flag of a new cluster |",
+  "|---|---|",
+  ...settingKeys.map((key) => `| \`${settingRows[key].name}\` | \`${settingRows[key].flag}\` |`),
+  "",
+  "A node needs none of these flags. Its flag counts only in these cases:",
+  "",
+  "- **The node founds the cluster.** The first leader's flags count. If the founders differ in how long they keep runs, responses, backups or values, the longest time counts.",
+  "- **The cluster has never had that store, or a key for its backup.** The flag then switches it on.",
+  "- **The cluster starts for the first time after a [restore](backup.md#restore).** The flags of the stores and the key then replace those of the backup.",
+  "- **The node is [embedded](embedded.md#in-production).** The options of its program count at each start.",
+  "",
+  "Any other flag that differs has no effect, also if its node becomes the leader. The node raises the alarm `settings_differ`.",
+  "If the flag has a value that `slct config set` has replaced, `slct status` only notes it, and the cluster stays healthy.",
+  "",
+];
 
 function notesOf(name: OptionName): string[] {
   const paragraphs = notes[name];

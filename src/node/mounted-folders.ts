@@ -11,36 +11,14 @@ import type { NodeConfig } from "../../cluster/config.js";
 import { readIfThere, replaceFile } from "../../cluster/disk/directory.js";
 import { folderOf } from "../../cluster/object-store/open.js";
 import { HangError, StoreError, type ObjectStore } from "../../cluster/object-store/store.js";
-import type { Config } from "./config.js";
-import { StoreAlarm } from "./store-alarm.js";
-
-export interface Guarded extends Config {
-  /** Creates the folders, even if this node does not use them yet. Call it after the data directory exists. */
-  readonly makeFolders: () => void;
-  readonly storeAlarm: StoreAlarm;
-}
 
 const fileName = "folders.json";
 
-/** @param isLearning false for a command, which must leave the data directory as it is */
-export function withMountChecks(config: Config, isLearning: boolean): Guarded {
-  const { node, backup, largeValues } = config;
-  const storeAlarm = new StoreAlarm(node.clusterId);
-  const guarded = (flag: "--values-to" | "--backup-to", store: ObjectStore) => {
-    if (store === largeValues?.local) return store;
-    const mount = store.url.startsWith("file:") ? new Mount(store, node, isLearning) : undefined;
-    const checked = mount ? withCheck(store, () => mount.check()) : store;
-    return isLearning ? storeAlarm.watch(flag, checked) : checked;
-  };
-  const [shared, ...older] = largeValues?.stores ?? [];
-  return {
-    ...config,
-    ...(backup && { backup: { ...backup, objects: guarded("--backup-to", backup.objects) } }),
-    ...(largeValues &&
-      shared && { largeValues: { ...largeValues, stores: [guarded("--values-to", shared), ...older] } }),
-    makeFolders: () => storeAlarm.touch(),
-    storeAlarm,
-  };
+/** @param isLearning false for a store that is only tried, and for a command, which must leave the data directory as it is */
+export function withMountCheck(store: ObjectStore, node: NodeConfig, isLearning: boolean): ObjectStore {
+  if (!store.url.startsWith("file:")) return store;
+  const mount = new Mount(store, node, isLearning);
+  return withCheck(store, () => mount.check());
 }
 
 class Mount {

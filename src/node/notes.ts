@@ -5,11 +5,6 @@ import type { OptionName } from "./options.js";
 
 const list = (...items: readonly string[]) => items.map((item) => `- ${item}`).join("\n");
 
-const keptTime =
-  "The records store this time, so every backup has it too. A node without the option keeps the time of its cluster, if that is longer than the default. To shorten the time, give the option.";
-const keptStore =
-  "The records store this URL, and a restore names it. A node that lacks the option logs `options.absent`. An empty value switches it off without a warning.";
-
 /** The notes of each option, in Markdown. Each string is a paragraph or a list. */
 export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
   dataDir: [
@@ -53,14 +48,12 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
     "A node checks the certificate of each node to which it forwards a request of a session. That certificate must have the name or the address that `--members` gives. For a private authority, put `NODE_EXTRA_CA_CERTS` into the environment of the nodes.",
     "Once a node has had a session, it also serves its whole API without TLS at a free port of 127.0.0.1, for its host. Tokens apply there too.",
   ],
-  retentionMs: [keptTime],
-  requestMemoryMs: [keptTime],
+  retentionMs: ["This flag is for a new cluster. Later, use [`slct config set retention`](#settings-of-the-cluster)."],
   backupTo: [
     "The leader uploads new entries every `--backup-interval-ms`, and nothing while the cluster is idle. A leader that is stopped first uploads its last entries, for at most two seconds. It uploads a snapshot of all records once a day, or earlier when the log since the last snapshot is larger than both that snapshot and 16 MiB.",
     "The leader copies each large value before the entry that refers to it. If a copy fails or takes more than five seconds, the log continues, and the backup counts as behind until the value has followed. The sweep deletes a copy when no kept moment needs it.",
     "`slct_backup_lag_seconds` is the age of the oldest write that a restore would lack. A new leader that cannot reach the store counts from its election. The alarm `backup_behind` begins at 30 seconds, or at twice the interval if that is longer. A failure to delete old objects raises no alarm, but `slct status` shows it in the line of the backup.",
-    "A cluster that was not restored logs `backup.others` when it begins its backup next to another one, and an embedded program gets a warning. If that cluster should have had the data, stop it, empty its directory, and restore.",
-    keptStore,
+    "A cluster that was not restored logs `backup.others` when it begins its backup next to another one. If that cluster should have had the data, stop it, empty its directory, and restore.",
   ],
   backupKeyFile: [
     "The node encrypts each object with AES-256-GCM, including its copies of large values. The names and sizes of the objects stay visible. Objects from before you added a key stay readable until they expire.",
@@ -70,17 +63,15 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
       "2. Move it to the first line, and restart them again. The leader uploads a new snapshot, and copies the large values again.",
       "3. Remove the old key when `--backup-keep` has passed.",
     ].join("\n"),
-    "A node that lacks the key of the newest objects uploads nothing and raises the alarm, so a forgotten option exposes no data. That also holds after a restore, which names the option. An empty value allows a new backup without encryption.",
+    "A node without this option reads the file that the setting `backup-key-file` names. If it cannot, it raises `settings_differ`, and another member makes the backup. So a forgotten option exposes no data. Members with different keys raise `stores_differ`.",
   ],
-  backupKeep: [`The newest snapshot always stays. ${keptTime}`],
+  backupKeep: ["The newest snapshot always stays."],
   valuesTo: [
     "The values are stored below `<cluster ID>/values/`. Only a codec encrypts them there. If the store fails, the node logs `values.failed` once, and counts `slct_value_store_failures_total`.",
-    "Before you change the URL, copy all objects to the new store. A node whose store differs from that of its cluster logs `options.absent`.",
-    keptStore,
+    "[Change the store](backup.md#change-the-store) with `slct config set values-to`.",
   ],
   valuesKeep: [
     "A file of `slct backup` has its own copies. Only a file without values needs this time to be its age plus two days.",
-    keptTime,
   ],
   hostSessions: [
     "A worker that gets 503 tries the next node. A node without a host responds with 404. The first session starts the host in a thread of its own. The host acts with the token of each worker, and has no rights itself. All tokens share its sessions and its memory.",

@@ -5,6 +5,7 @@
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
 import { defaultLimits } from "../../api/rules.js";
+import { settingRows, type SettingKey } from "../../protocol/config.js";
 import { oldestVersion, newestVersion } from "../../protocol/frozen/versions.js";
 import {
   address,
@@ -30,6 +31,11 @@ const mebibyte = 1024 * kibibyte;
 const hourMs = 3_600_000;
 const countMax = 10_000_000;
 
+function rangeOf(key: Exclude<SettingKey, "backupTo" | "backupKeyFile" | "valuesTo">): Record<"min" | "max", number> {
+  const { min, max } = settingRows[key];
+  return { min, max };
+}
+
 export const options = {
   id: name("ID of this node"),
   clusterId: name("ID of the cluster; nodes of other clusters cannot connect"),
@@ -43,9 +49,9 @@ export const options = {
   }),
   join: flag("at the first start, join a running cluster instead of founding one"),
   founding: choice(["majority", "all"], {
-    default: "majority",
+    default: "all",
     about:
-      "how many of `--members` must meet to found the cluster. With `all`, which `slct init` sets, nodes that lost their disks cannot found an empty cluster while one with the data is away",
+      "how many of `--members` must meet to found the cluster. With `majority`, nodes that lost their disks can found an empty cluster while one with the data is away",
   }),
   clusterVersionMax: integer("version", {
     default: newestVersion,
@@ -142,28 +148,24 @@ export const options = {
 
   attemptsMax: integer("count", {
     default: 10,
-    min: 1,
-    max: 1_000_000,
+    ...rangeOf("attemptsMax"),
     about:
       "a state is paused after this many task deliveries without a commit. For states with a callback, `--callback-retry-ms` applies instead",
   }),
   retentionMs: integer("ms", {
     default: 168 * hourMs,
-    min: 0,
-    max: 100_000 * hourMs,
+    ...rangeOf("retentionMs"),
     about:
-      "how long a `done` or `failed` state is kept. A shorter time also applies to states that have ended, a longer one only to those that end later. Without the option, a cluster keeps a longer time that it has",
+      "how long a `done` or `failed` state is kept. A shorter time also applies to states that have ended, a longer one only to those that end later",
   }),
   requestMemoryMs: integer("ms", {
     default: 24 * hourMs,
-    min: 1000,
-    max: 100_000 * hourMs,
+    ...rangeOf("requestMemoryMs"),
     about: "how long the response to a Request-Id is remembered. A new value applies to later requests",
   }),
   selectsMax: integer("count", {
     default: defaultLimits.selectsMax,
-    min: 1,
-    max: 65_536,
+    ...rangeOf("selectsMax"),
     about: "largest number of selects of one state",
   }),
   casesMax: integer("count", {
@@ -187,14 +189,12 @@ export const options = {
   }),
   callbackLeaseMs: integer("ms", {
     default: 30_000,
-    min: 1000,
-    max: hourMs,
+    ...rangeOf("callbackLeaseMs"),
     about: "lease of a state while its callback runs",
   }),
   callbackRetryMs: integer("ms", {
     default: 24 * hourMs,
-    min: 0,
-    max: 100_000 * hourMs,
+    ...rangeOf("callbackRetryMs"),
     about:
       "how long a failing callback is tried before its state is paused. A state can set [its own limit](api/reference.md#callbacks)",
   }),

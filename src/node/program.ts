@@ -7,6 +7,7 @@
 import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
+import type { ApiLimits } from "../../api/rules.js";
 import { urlHost } from "../../api/wire/addresses.js";
 import { withLimitOfRule } from "../../api/runs/limit-rules.js";
 import { withRunTraits } from "../../api/runs/traits.js";
@@ -14,20 +15,20 @@ import { forWorker } from "../../api/restored.js";
 import { parseReturned, renderDelivery } from "../../api/wire/callback.js";
 import type { NodeHooks, OpenLinks } from "../../cluster/assemble.js";
 import { createCallbackCheck } from "../../cluster/callbacks/guard.js";
-import type { ValueStore } from "../../cluster/node.js";
 import type { RestartingNode } from "../../cluster/restarting-node.js";
 import { serveNode, StartError } from "../../cluster/start.js";
-import { openValueStore } from "../../cluster/values/value-store.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
-import { withMountChecks, type Guarded } from "./mounted-folders.js";
+import { checkNewNode } from "./lost-data.js";
 import { openLog, stopOn, type LogListener } from "./process.js";
 import { measureProcess } from "./process-metrics.js";
 import { idleSignals, onSignal } from "./signals.js";
 import { serveApi } from "./serve-api.js";
 import { parseSettings } from "./settings-file.js";
 import { drain, shutDown } from "./shutdown.js";
+import { StoreAlarm } from "./store-alarm.js";
+import { storeAccessOf } from "./stores.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 
 const exitConfig = 78;
@@ -66,6 +67,7 @@ function readConfig(): Config {
 
 /** What an embedded node does in another way. */
 export interface Embedding {
+  readonly isEmbedded?: boolean;
   readonly openLinks?: OpenLinks;
   readonly audits?: boolean;
   readonly onStopping?: () => void;
@@ -75,9 +77,13 @@ export interface Embedding {
 /** Begins the normal shutdown. */
 type Stop = (reason: string) => void;
 
-async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) => never, how: Embedding): Promise<Stop> {
+async function run(config: Config, logger: Logger, onFatal: (error: unknown) => never, how: Embedding): Promise<Stop> {
+  await checkNewNode(config.node, process.env);
   const registry = new Registry();
-  const rules = { limits: config.api.limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
+  const storeAlarm = new StoreAlarm(config.node.clusterId);
+  let running: RestartingNode | undefined = undefined;
+  const limits = limitsOf(config.api.limits, () => running);
+  const rules = { limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
   const credentials = new Credentials(config.api, logger);
   const { tokens } = credentials;
   measureCertificate(registry, credentials);
@@ -88,10 +94,9 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
     logger,
     registry,
     onFatal,
-    backup: config.backup,
-    largeValues: config.largeValues,
+    stores: storeAccessOf(config, process.env, storeAlarm),
     files: () => credentials.status(),
-    storeProblem: () => config.storeAlarm.problem,
+    storeProblem: () => storeAlarm.problem,
     render: (delivery, restore) => {
       tokens.checkCall(delivery.state);
       return renderDelivery(forWorker(delivery, restore));
@@ -105,11 +110,11 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
   };
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
-  config.makeFolders();
+  running = node;
   const memberUrl = (id: string) => node.memberUrl(id);
   const { clusterId } = config.node;
-  const values = valueStoreOf(node, config);
-  const options = { ...rules, logger, registry, memberUrl, values, clusterId, audits: how.audits };
+  const { values, settings } = node;
+  const options = { ...rules, logger, registry, memberUrl, values, settings, clusterId, audits: how.audits };
   const listener = await serveApi(node, config.api, credentials, options);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
   logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
@@ -134,11 +139,14 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
   return stop;
 }
 
-function valueStoreOf(node: RestartingNode, { largeValues, node: { clusterId } }: Config): ValueStore | undefined {
-  if (largeValues === undefined) return undefined;
-  const owner = () => ({ clusterId, mark: node.mark, ...node.valueSecrets });
-  const store = openValueStore({ ...largeValues, owner, nowMs: () => node.nowMs() });
-  return { ...store, sweep: (isDryRun) => node.sweepValues(isDryRun) };
+/** The number of selects is a setting of the cluster. The other limits belong to this node. */
+function limitsOf(own: ApiLimits, node: () => RestartingNode | undefined): ApiLimits {
+  return {
+    ...own,
+    get selectsMax() {
+      return node()?.replica?.settings.current.selectsMax ?? own.selectsMax;
+    },
+  };
 }
 
 /** Runs a node with the flags and variables of this process. Resolves when it serves, or has printed its help. */
@@ -147,7 +155,8 @@ export async function runProgram(how: Embedding = {}): Promise<Stop | undefined>
   const argv = process.argv.slice(2);
   if (argv.includes("--help") || argv[0] === "-h") return void process.stdout.write(helpText());
   if (argv.includes("--version")) return void process.stdout.write(`${version}\n`);
-  const config = withMountChecks(readConfig(), true);
+  const read = readConfig();
+  const config = { ...read, node: { ...read.node, isEmbedded: how.isEmbedded === true } };
   const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat, how.onLog);
   const onFatal = stopOn(logger, "the node stops");
   for (const signal of idleSignals)

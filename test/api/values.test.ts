@@ -95,7 +95,7 @@ test("a missing value says what may have happened", async () => {
   const key = await keyOf(put());
   for (const cluster of ["other", ".."]) {
     const { status, detail } = (await (await get(key.replace("prod", cluster))).json()) as Record<string, unknown>;
-    expect([status, detail]).toEqual([404, expect.stringMatching(/--values-keep.*was changed.*copy.*restored/)]);
+    expect([status, detail]).toEqual([404, expect.stringMatching(/values-keep.*was changed.*copy.*restored/)]);
   }
   expect(await (await get("report")).json()).toMatchObject({ code: "bad_id" });
 });
@@ -152,7 +152,7 @@ test("a node without a store names the option", async () => {
   await serve({ values: undefined });
   expect(await (await fetch(`${server.url}/value`)).json()).toEqual({ HasStore: false });
   const { status, detail } = (await (await put()).json()) as Record<string, unknown>;
-  expect([status, detail]).toEqual([503, expect.stringContaining("--values-to URL")]);
+  expect([status, detail]).toEqual([503, expect.stringContaining("slct config set values-to URL")]);
 });
 
 test("a token needs a right within the namespace", async () => {

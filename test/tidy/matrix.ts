@@ -43,6 +43,7 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
   snapshots: ["disk", "log", "store", "peers", "members"],
   backup: ["store", "peers", "health", "snapshots"],
   values: ["store", "requests", "backup"],
+  settings: ["requests", "health", "backup", "values"],
 };
 const outsideOfCluster = [
   within("migrations", "raft", "select"),

@@ -10,19 +10,22 @@ import type { BackupKey } from "../../../cluster/backup/seal.js";
 import type { BackupTarget } from "../../../cluster/backup/uploader.js";
 import { decodeEntry, stampOf } from "../../../cluster/codec.js";
 import { isMissing } from "../../../cluster/disk/storage-error.js";
-import type { BackupStatus, StateMark } from "../../../cluster/links.js";
+import type { AlarmKind, BackupStatus, StateMark } from "../../../cluster/links.js";
 import { restoreToPoint } from "../../../cluster/point-in-time.js";
 import type { Replica } from "../../../cluster/replica.js";
 import { inspectArchive } from "../../../cluster/snapshots/restore.js";
 import { openObjectStore } from "../../../cluster/object-store/open.js";
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
+import type { StoreAccess } from "../../../cluster/settings/stores.js";
+import type { ConfigBody, ConfigChangedOut } from "../../../protocol/config.js";
 import { settings } from "../engine.js";
 import type { LocalMember } from "../local-member.js";
 import { hasty, SnapshotCluster } from "../snapshots/snapshot-cluster.js";
 
 export interface Start extends Partial<LocalMember> {
-  /** `false`: the node has no `--backup-to`. */
+  /** `false`: the node has no `--backup-to`, and cannot open the backup of its cluster. */
   readonly backup?: Partial<BackupTarget> | false;
+  readonly values?: { readonly store: ObjectStore; readonly keepMs: number };
 }
 
 /** States do not expire, so that a jump of the clock causes no entries. */
@@ -53,12 +56,34 @@ export class Site {
     return site;
   }
 
-  async start(id: string, { backup = {}, ...own }: Start = {}): Promise<void> {
+  async start(id: string, { backup = {}, values, ...own }: Start = {}): Promise<void> {
     const clocks = { wallMs: () => Date.now() + this.aheadMs, nowMs: () => performance.now() + this.aheadMs };
     const environment = { ...hasty, time: { ...hasty.time, ...clocks, after: later } };
-    const target = backup && { objects: this.#faulty(), keys: [], intervalMs: 10, keepMs: 7 * 86_400_000, ...backup };
-    const config = { settings: { ...settings, retentionMs: neverMs, requestMemoryMs: neverMs }, ...own.config };
-    const hooks = { environment, backup: target || undefined, ...own.hooks };
+    const { objects = this.#faulty(), keys = [], intervalMs = 10, keepMs = 7 * 86_400_000 } = backup || {};
+    const stores: StoreAccess = {
+      open: (url) => openObjectStore(url, {}),
+      use: (role, url) => {
+        if (role === "backupTo" && url !== "" && !backup) throw new Error("this node has no access");
+        const own = role === "backupTo" ? objects : values?.store;
+        return url === "" ? undefined : ([own].find((one) => one?.url === url) ?? stores.open(url));
+      },
+      check: (_, url) => url,
+      readKeys: () => {
+        if (keys.length === 0) throw new Error("there is no key");
+        return keys;
+      },
+      writesLocal: false,
+      dataDir: this.cluster.root,
+      backupIntervalMs: intervalMs,
+    };
+    const given = {
+      ...(backup && { backupTo: objects.url, backupKeepMs: keepMs }),
+      ...(keys.length > 0 && { backupKeyFile: "/keys" }),
+      ...(values && { valuesTo: values.store.url, valuesKeepMs: values.keepMs }),
+    };
+    const times = { retentionMs: neverMs, requestMemoryMs: neverMs, backupKeepMs: keepMs };
+    const config = { settings: { ...settings, ...times }, given, ...own.config };
+    const hooks = { environment, stores, ...own.hooks };
     await this.cluster.start(id, { ids: this.#ids, ...own, config, hooks });
   }
 
@@ -82,6 +107,11 @@ export class Site {
     await this.start(id, start);
   }
 
+  /** As `slct config set`. */
+  change(body: ConfigBody, isDryRun = false): Promise<ConfigChangedOut> {
+    return this.cluster.node(this.cluster.leader()).settings.change(body, isDryRun);
+  }
+
   get replicas(): Replica[] {
     return [...this.cluster.nodes.values()].flatMap(({ replica }) => replica ?? []);
   }
@@ -92,8 +122,11 @@ export class Site {
   }
 
   get alarm(): string | undefined {
-    return this.replicas.flatMap(({ health }) => health.alarms.list).find(({ kind }) => kind === "backup_behind")
-      ?.about;
+    return this.alarmOf("backup_behind");
+  }
+
+  alarmOf(wanted: AlarmKind): string | undefined {
+    return this.replicas.flatMap(({ health }) => health.alarms.list).find(({ kind }) => kind === wanted)?.about;
   }
 
   /** Writes states. @returns the hash of the records afterwards, and its log time */

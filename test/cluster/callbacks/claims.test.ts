@@ -27,7 +27,7 @@ function open(names: readonly string[], slots = 8) {
       return engine.submit(command);
     };
     const call = (delivery: StateDelivery, slot: ReceiverSlot) => void calls.push({ delivery, slot });
-    const claims = new Claims({ self, receivers, leaseMs: 30_000, submit, call, now, time });
+    const claims = new Claims({ self, receivers, leaseMs: () => 30_000, submit, call, now, time });
     return { self, calls, receivers, claims, ids: () => calls.map(({ delivery }) => delivery.state.id) };
   });
   engine.listen(({ effects, outcome }, { command }) => {

@@ -18,7 +18,7 @@ function open() {
   const engine = new Engine();
   let seq = 0;
   const newRef = () => ({ node: "n1", epoch: 1, seq: ++seq });
-  const sign = new Sign({ leaseMs: 30_000, submit: engine.submit, newRef, time: systemTime });
+  const sign = new Sign({ leaseMs: () => 30_000, submit: engine.submit, newRef, time: systemTime });
   engine.listen((_, { index, command }) => {
     if (command.kind === "forget") sign.onForgotten(index);
   });

@@ -67,8 +67,8 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
 }
 
 describe("the settings", () => {
-  it("are replicated by a leader whose own differ, once per term", async () => {
-    const { mesh, duties, pass, kinds } = open({ ...settings, attemptsMax: 3 });
+  it("that the records lack are added by the leader, once", async () => {
+    const { mesh, duties, pass, kinds } = open({ ...settings, backupKeepMs: 3000 });
     duties.onTerm(1);
     expect(kinds()).toEqual([]);
     mesh.elect("n1");
@@ -79,19 +79,22 @@ describe("the settings", () => {
   });
 
   it("that have a shorter retention time reach states that have ended", async () => {
-    const { mesh, engine, duties, pass, kinds } = open({ ...settings, retentionMs: 1000 });
+    const { mesh, engine, duties, pass, kinds } = open();
     for (let n = 0; n < 250; n++) await engine.submit({ kind: "put", id: `s${n}`, digest: "", selects: [] });
-    engine.commands.length = 0;
     mesh.elect("n1");
     duties.onTerm(1);
+    await pass(500);
+    engine.commands.length = 0;
+    const shorter = { ...(engine.get("m") as Meta).settings, retentionMs: 1000 };
+    await engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: shorter });
     await pass(1000);
     expect(kinds()).toEqual(["configure", "expire", "expire", "expire"]);
     const due = engine.range({ gte: "e\0", lt: "e\u0001", limit: 1000 }).map(([key]) => dueOf(key));
     expect(due).toEqual(Array.from({ length: 250 }, () => engine.nowMs + 1000));
   });
 
-  it("are left alone when they are the same", async () => {
-    const { mesh, duties, pass, kinds } = open();
+  it("are left alone by a leader whose own differ", async () => {
+    const { mesh, duties, pass, kinds } = open({ ...settings, attemptsMax: 3, retentionMs: 1000 });
     mesh.elect("n1");
     duties.onTerm(1);
     await pass(500);
@@ -99,7 +102,7 @@ describe("the settings", () => {
   });
 
   it("are tried again by the same leader when that failed", async () => {
-    const { mesh, engine, duties, pass, kinds, errors } = open({ ...settings, attemptsMax: 3 });
+    const { mesh, engine, duties, pass, kinds, errors } = open({ ...settings, backupKeepMs: 3000 });
     mesh.elect("n1");
     engine.outage = new SlctError("overloaded", "full");
     duties.onTerm(1);

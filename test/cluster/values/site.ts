@@ -31,7 +31,7 @@ export class ValuesSite extends Site {
   override start(id: string, start: Start = { backup: false }): Promise<void> {
     // Unlike `write`, these tests do not repeat a request that a slow disk has delayed.
     const config = { requestTimeoutMs: 60_000, ...start.config };
-    return super.start(id, { ...start, config, hooks: { largeValues: { stores: [this.values], keepMs } } });
+    return super.start(id, { ...start, config, values: { store: this.values, keepMs } });
   }
 
   get node() {
@@ -69,7 +69,7 @@ export class ValuesSite extends Site {
 
   sweepAfter(minutes: number, isDryRun = false) {
     this.aheadMs += minutes * minuteMs;
-    return this.node.sweepValues(isDryRun);
+    return this.node.values.sweep(isDryRun);
   }
 
   has(...keys: readonly string[]): boolean[] {

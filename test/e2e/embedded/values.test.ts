@@ -1,5 +1,5 @@
 /** The large values of an embedded node: in its folder, through sweeps and restores, and on the way into a cluster. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { keysIn, parseKey, type SweepOut } from "../../../protocol/large-values.js";
@@ -104,15 +104,35 @@ test("values in the folder: the backup has them, a store does not hide them, and
   expect(readFileSync(join(project, "prod/n2/slct.env"), "utf8")).toContain(`SLCT_VALUES_TO=${url}\n`);
 });
 
-test("a program is warned if it gives its folder another store", async () => {
-  const { project, dir } = newProject();
-  const before = await embedded({ dir, valuesTo: `file:${project}/first` });
-  await before.client.start("job", large("a"), { id: "a" });
-  await before.close();
-  const warnings: string[] = [];
-  const note = ({ message }: Error) => warnings.push(message);
-  process.on("warning", note);
-  onTestFinished(() => void process.off("warning", note));
-  await embedded({ dir, valuesTo: `file:${project}/second` });
-  await waitFor("the warning", () => warnings.some((text) => text.includes(`stored them in file:${project}/first`)));
+test("the values follow the option valuesTo, also back into the folder", async () => {
+  const { dir } = newProject();
+  const [first, second] = [`${dir}-first`, `${dir}-second`];
+  const start = await embedded({ dir, valuesTo: `file:${first}` });
+  await start.client.start("essay", large("a"), { id: "a" });
+  await start.close();
+  for (const [valuesTo, earlier] of [
+    [`file:${second}`, first],
+    ["", second],
+  ] as const) {
+    const { client, close } = await embedded({ dir, valuesTo });
+    await waitFor("the copy", async () => {
+      const { out } = await slct(dir, ["config", "-o", "json"]);
+      return out.includes(`"ValuesTo":"${valuesTo}"`) && out.includes('"EarlierValuesTo":[]');
+    });
+    rmSync(earlier, { recursive: true });
+    expect(await inputOf(client, "essay/a")).toBe(true);
+    await close();
+  }
+});
+
+test("a new folder does not start next to a backup, and the command that it prints restores it", async () => {
+  const [{ dir: lost }, { dir }] = [newProject(), newProject()];
+  const backupTo = `file:${lost}-backup`;
+  const first = await embedded({ dir: lost, backupTo });
+  await first.client.start("essay", large("a"), { id: "a" });
+  await first.close();
+  const refusal = await embedded({ dir, backupTo }).then(() => "", String);
+  const [, command = ""] = /npx slct (restore .*)/.exec(refusal) ?? [];
+  expect(await slct(lost, command.split(" "))).toMatchObject({ code: 0 });
+  expect(await inputOf((await embedded({ dir, backupTo, release: true })).client, "essay/a")).toBe(true);
 });

@@ -57,8 +57,7 @@ test("a value in the store of the backup gets no copy, and stays when that backu
   await site.name("a", key);
   await site.save();
   expect(existsSync(join(site.dir, "c/copies"))).toBe(false);
-  await site.restart("n1");
-  await site.write();
+  await site.change({ BackupTo: "" });
   await site.forget("a");
   await site.sweepAfter(0);
   await site.sweepAfter(30);
@@ -85,7 +84,8 @@ test("a new key replaces the copies, and a sweep deletes them behind the reach o
   const key = await site.upload();
   await site.name("a", key);
   await site.save();
-  await site.restart("n1", { backup: { keys, keepMs: 12 * minuteMs } });
+  await site.change({ BackupKeepMs: 12 * minuteMs });
+  await site.restart("n1", { backup: { keys } });
   await site.save();
   await site.cluster.until(() => !readdirSync(join(site.dir, "c/copies")).includes("plain"));
   expect(await copyOf(site, key)).toBeUndefined();
@@ -97,6 +97,23 @@ test("a new key replaces the copies, and a sweep deletes them behind the reach o
   await site.save();
   await site.sweepAfter(3);
   expect(await copyOf(site, key, keys)).toBeUndefined();
+});
+
+test("an idle cluster uploads again within an hour what a rule of the bucket has deleted", async () => {
+  const { site } = await apart();
+  await site.untilFounded();
+  const key = await site.upload();
+  await site.name("a", key);
+  const { hash } = await site.save();
+  for (const kinds of [["copies"], ["log"], ["parts"], ["snapshots", "parts", "log", "copies"]]) {
+    const snapshots = site.cluster.count("n1", "backup.snapshot");
+    for (const kind of kinds) rmSync(join(site.dir, "c", kind), { recursive: true, force: true });
+    site.aheadMs += 61 * minuteMs;
+    if (kinds.join() !== "copies")
+      await site.cluster.until(() => site.cluster.count("n1", "backup.snapshot") > snapshots);
+    await expect.poll(async () => String(await copyOf(site, key)), { timeout: 20_000 }).toBe("123");
+    expect(await site.restore()).toMatchObject({ hash });
+  }
 });
 
 test("only references count, each with its state", async () => {

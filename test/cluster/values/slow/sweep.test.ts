@@ -43,7 +43,7 @@ test("the leader sweeps daily, and any member when it is asked", async () => {
   const follower = [...site.cluster.nodes.values()].find((node) => node !== site.node);
   // The writes have needed only one follower, and a node without records refuses to sweep.
   await site.cluster.until(() => follower?.mark !== "");
-  expect(await follower?.sweepValues(false)).toMatchObject({ Needed: { Count: 1 }, Unneeded: { Count: 1 } });
+  expect(await follower?.values.sweep(false)).toMatchObject({ Needed: { Count: 1 }, Unneeded: { Count: 1 } });
   site.aheadMs += 25 * 60 * minuteMs;
   await site.cluster.until(() => site.has(unused)[0] === false);
   expect(site.has(named)).toEqual([true]);

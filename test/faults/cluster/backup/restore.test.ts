@@ -118,6 +118,8 @@ test("two copies of one directory that write at once are found by the hashes", a
   cpSync(site.dir, copy.dir, { recursive: true });
   await Promise.all([site.start("n1"), copy.start("n1")]);
   await Promise.all([site.cluster, copy.cluster].map((cluster) => cluster.write(1)));
+  await Promise.all([site.change({ AttemptsMax: 7 }), copy.change({ BackupTo: `file:${copy.dir}` })]);
+  await copy.cluster.until(() => copy.status?.url === `file:${copy.dir}`);
   copy.aheadMs += 1000;
   await Promise.all([site.save(), copy.save()]);
   const kept = new Set(copy.files("log"));

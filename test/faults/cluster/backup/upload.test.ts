@@ -148,7 +148,7 @@ test("a node with an old copy of its directory does not continue the backup, als
   expect(await site.restore()).toMatchObject(markOf(last));
 });
 
-test("if the leader has no --backup-to, the first member that has it uploads", async () => {
+test("if the leader cannot make the backup, the first member that can uploads", async () => {
   const site = new Site(["n1", "n2", "n3"]);
   await Promise.all([site.start("n1"), site.start("n2"), site.start("n3", { backup: false })]);
   await site.write();
@@ -201,13 +201,10 @@ test("a new key causes a snapshot, and a node without the last key uploads nothi
   const [oldKeys, newKeys] = [parsePeerKeys("a".repeat(64)), parsePeerKeys("b".repeat(64))];
   const site = await Site.open(["n1"], { backup: { keys: oldKeys } });
   const early = await site.save();
-  for (const [keys, problem] of [
-    [[], "give its key file with --backup-key-file"],
-    [newKeys, "its key is not in the key file"],
-  ] as const) {
-    await site.restart("n1", { backup: { keys } });
-    await site.cluster.until(() => site.alarm?.endsWith(problem) === true);
-  }
+  await site.restart("n1", { backup: { keys: [] } });
+  await site.cluster.until(() => site.alarmOf("settings_differ")?.includes("Give it --backup-key-file") === true);
+  await site.restart("n1", { backup: { keys: newKeys } });
+  await site.cluster.until(() => site.alarm?.endsWith("its key is not in the key file") === true);
   await site.restart("n1", { backup: { keys: [...newKeys, ...oldKeys] } });
   await site.cluster.until(() => site.files("snapshots").length === 2);
   const last = await site.save();

@@ -1,0 +1,130 @@
+/**
+ * Proves that the members see one store. Each one writes an empty object with a random name, and tells the others that
+ * name in its status. A member that does not find the object has another store, as when a shared disk is not mounted.
+ */
+import { createHash, randomBytes } from "node:crypto";
+import type { NodeId } from "../../raft/types.js";
+import { proofsPrefix } from "../backup/names.js";
+import type { Time } from "../environment.js";
+import type { ObjectStore } from "../object-store/store.js";
+
+export interface ProofParts {
+  readonly store: ObjectStore;
+  readonly clusterId: string;
+  readonly mark: string;
+  readonly self: NodeId;
+  readonly time: Pick<Time, "nowMs">;
+  /** This node has a new proof to tell. */
+  readonly onWritten: () => void;
+}
+
+interface Seen {
+  readonly proof: string;
+  readonly sinceMs: number;
+  misses: number;
+  isFound: boolean;
+}
+
+/** How often a node looks whether its own object is still there. */
+const ownMs = 10_000;
+const retryMs = 1000;
+/** One miss is normal after a restart of the member, which replaces its object. */
+const missesMax = 2;
+/** A member counts as unchecked for at most this long, because its store may fail. */
+const uncheckedMsMax = 5000;
+
+export class Proof {
+  readonly #parts: ProofParts;
+  /** Begins each proof, so that one for an earlier URL is not looked for in this store. */
+  readonly #urlHash: string;
+  readonly #stop = new AbortController();
+  readonly #seen = new Map<NodeId, Seen>();
+  #own = "";
+  #ownDueMs = -Infinity;
+  #dueMs = -Infinity;
+  #isBusy = false;
+
+  constructor(parts: ProofParts) {
+    this.#parts = parts;
+    this.#urlHash = createHash("sha256").update(parts.store.url).digest("hex").slice(0, 8);
+  }
+
+  get store(): ObjectStore {
+    return this.#parts.store;
+  }
+
+  /** Empty until this node has written its object. */
+  get own(): string {
+    return this.#own;
+  }
+
+  /** The members whose objects this node does not find. */
+  get strangers(): NodeId[] {
+    return [...this.#seen].filter(([, { misses, isFound }]) => !isFound && misses >= missesMax).map(([id]) => id);
+  }
+
+  get hasUnchecked(): boolean {
+    const sinceMsMin = this.#parts.time.nowMs() - uncheckedMsMax;
+    return this.#seen.values().some((one) => !one.isFound && one.misses < missesMax && one.sinceMs > sinceMsMin);
+  }
+
+  /** @param told the proofs of the other members that respond */
+  tick(told: ReadonlyMap<NodeId, string>): void {
+    const nowMs = this.#parts.time.nowMs();
+    for (const id of this.#seen.keys()) if (!told.has(id)) this.#seen.delete(id);
+    for (const [id, proof] of told) {
+      if (this.#seen.get(id)?.proof === proof) continue;
+      this.#seen.set(id, { proof, sinceMs: nowMs, misses: 0, isFound: false });
+      // The member may have written again because the store was emptied.
+      this.#dueMs = this.#ownDueMs = -Infinity;
+    }
+    if (this.#isBusy || told.size === 0 || nowMs < this.#dueMs) return;
+    this.#isBusy = true;
+    this.#dueMs = nowMs + retryMs;
+    // A store that fails has an alarm of its own.
+    void this.#check()
+      .catch(() => undefined)
+      .finally(() => (this.#isBusy = false));
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  async #check(): Promise<void> {
+    const { self, time } = this.#parts;
+    if (time.nowMs() >= this.#ownDueMs) {
+      this.#ownDueMs = time.nowMs() + ownMs;
+      if (this.#own === "" || !(await this.#has(self, this.#own))) await this.#write();
+    }
+    for (const [id, seen] of this.#seen) {
+      if (seen.isFound || !/^[0-9a-f]{24}$/.test(seen.proof) || !seen.proof.startsWith(this.#urlHash)) continue;
+      seen.isFound = await this.#has(id, seen.proof);
+      if (!seen.isFound) seen.misses++;
+    }
+  }
+
+  async #has(id: NodeId, proof: string): Promise<boolean> {
+    return (await this.store.size(this.#prefixOf(id) + proof, { signal: this.#stop.signal })) !== undefined;
+  }
+
+  async #write(): Promise<void> {
+    const { store, self, onWritten } = this.#parts;
+    const { signal } = this.#stop;
+    const proof = this.#urlHash + randomBytes(8).toString("hex");
+    const prefix = this.#prefixOf(self);
+    await store.put(prefix + proof, new Uint8Array(), { signal });
+    this.#own = proof;
+    // This may be another store than the one in which the others were found.
+    for (const seen of this.#seen.values()) seen.isFound = false;
+    onWritten();
+    // A node may lack the right to delete, and an object that stays does no harm.
+    for await (const { key } of store.list(prefix, { signal }))
+      if (key !== prefix + proof) await store.delete(key, { signal }).catch(() => undefined);
+  }
+
+  #prefixOf(id: NodeId): string {
+    const { clusterId, mark } = this.#parts;
+    return `${clusterId}/${proofsPrefix}${mark.slice(0, 8)}-${id}/`;
+  }
+}
