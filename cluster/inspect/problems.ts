@@ -8,12 +8,13 @@ import type { Json, StateOut } from "../../protocol/responses.js";
 import { holdAt } from "../../protocol/holds.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
-import { splitId } from "../../protocol/frozen/names.js";
+import { mayHaveFailedCompensation } from "../../migrations/compensations.js";
+import { owedLabel, resultChannel, splitId } from "../../protocol/frozen/names.js";
 import { findingAttempt } from "../../runs/format/attempts.js";
 import { owedBy } from "../../runs/format/owed.js";
 import { isDecided } from "../../runs/views/outcome.js";
 import { owedOf, problemOf, stallOf } from "../../runs/views/problem.js";
-import { readRetrySelect } from "../../runs/format/run.js";
+import { readRetrySelect, type WrittenError } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
 import { isEnd, viewOf } from "../../runs/views/summary.js";
 import { dataOf } from "../../select/states/data.js";
@@ -66,8 +67,17 @@ export function isOutcome(reader: Reader, state: State): boolean {
   if (data === undefined) return false;
   reader.spend(data.length);
   const out = { ID: state.id, Status: state.status } as StateOut;
-  const done = viewOf(out, JSON.parse(decoder.decode(data)))?.done;
-  return done !== undefined && "error" in done.result && isDecided(done.result.error) && !owedBy(done);
+  const view = viewOf(out, JSON.parse(decoder.decode(data)));
+  if (view === undefined || state.labels?.includes(owedLabel) || (view.done && owedBy(view.done))) return false;
+  const { error } = (view.done?.result ?? closedResultOf(reader, state) ?? {}) as { readonly error?: WrittenError };
+  return typeof error?.message === "string" && isDecided(error) && !mayHaveFailedCompensation("failed", error.message);
+}
+
+/** A codec hides the data of a run, but not the code of the error in its result channel. */
+function closedResultOf(reader: Reader, { id }: State): unknown {
+  const value = reader.chan(resultChannel(id))?.closed?.value;
+  reader.spend(value?.length);
+  return value && JSON.parse(decoder.decode(value));
 }
 
 /** Undefined for the problems that count as `failed`. */

@@ -2,7 +2,15 @@
  * The problems of runs as findings (docs/reference/problems.md), with real workers.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type RunContext, type WorkerOptions } from "../../sdk/sdk.js";
+import {
+  activity,
+  encrypted,
+  Failure,
+  implement,
+  workflow,
+  type RunContext,
+  type WorkerOptions,
+} from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, change, run } from "./run-fixture.js";
 
@@ -118,9 +126,15 @@ test.each<[string, (p: RunContext) => PromiseLike<unknown>, string[]]>([
   ["a step without further attempts", broken, ["failed"]],
   ["its timeout", (p) => p.inbox("go"), ["failed"]],
 ])("the findings of a run that has failed with %s", async (_, code, kinds) => {
+  const hidden = workflow<undefined, unknown>("hidden", { version: 1 }, code);
+  const codec = encrypted(new Uint8Array(32));
   worker({ workflows: [order(1, code)] });
+  worker({ workflows: [hidden], codec });
+  await cluster.newClient({ codec }).start(hidden, undefined, { id: "1", timeout: "1m" });
   await change(`PUT ${run("order/1")}`, { Timeout: "1m" });
   await cluster.advance("2m");
-  expect((await ask(`GET ${run("order/1")}`)).body.Status).toBe("failed");
-  expect((await findings()).map(({ Kind }) => Kind)).toEqual(kinds);
+  for (const id of ["order/1", "hidden/1"]) {
+    expect((await ask(`GET ${run(id)}`)).body.Status).toBe("failed");
+    expect([id, (await findings(id)).map(({ Kind }) => Kind)]).toEqual([id, kinds]);
+  }
 });
