@@ -70,6 +70,7 @@ test.runIf(needs("python3.11"))("every run finishes with the right value", { tim
   const { url, backups, values, keyFile } = addStores(site);
   await site.serve(nodes);
   await site.ok("wait", "--healthy");
+  await site.ok("config", "set", "retention", "90d");
 
   const key = randomBytes(32);
   const endpoints = nodes.map((n) => site.api(n));
@@ -110,6 +111,7 @@ test.runIf(needs("python3.11"))("every run finishes with the right value", { tim
   await site.serve(nodes);
   await site.ok("wait", "--healthy");
   await site.status(1, /backup to .*up to date/);
+  expect((await site.ok("config")).out).toMatch(/retention +90 ?d/);
   await site.ok("backup", "remove", url, "--from-cluster", "prod", "--backup-key-file", keyFile);
   expect(readdirSync(backups)).toEqual(["restored"]);
 
