@@ -5,6 +5,7 @@
  * storage error or a broken invariant; 78 for a wrong configuration. Log lines go to stderr.
  */
 import { readFileSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import type { ApiLimits } from "../../api/rules.js";
@@ -32,6 +33,7 @@ import { storeAccessOf } from "./stores.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 
 const exitConfig = 78;
+const settledWait = { pauseMs: 10, pausesMax: 500 } as const;
 
 const packageFile = new URL("../../../package.json", import.meta.url);
 const { version } = JSON.parse(readFileSync(packageFile, "utf8")) as { version: string };
@@ -111,6 +113,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
   running = node;
+  if (config.node.isEmbedded === true) await untilSettled(node);
   const memberUrl = (id: string) => node.memberUrl(id);
   const { clusterId } = config.node;
   const { values, settings } = node;
@@ -137,6 +140,12 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   // A node that the cluster script started has an IPC channel. It stops when the script has ended.
   process.on("disconnect", () => stop("parent is gone"));
   return stop;
+}
+
+/** The options of a program must count for its first run. A node that cannot store them still serves reads. */
+async function untilSettled(node: RestartingNode): Promise<void> {
+  for (let pauses = 0; pauses < settledWait.pausesMax && node.replica?.settings.isSettled !== true; pauses++)
+    await pause(settledWait.pauseMs);
 }
 
 /** The number of selects is a setting of the cluster. The other limits belong to this node. */

@@ -187,11 +187,11 @@ test("a restore replaces a killed one, and the new cluster has the value, the ti
   mkdirSync(at("new/store"), { recursive: true });
   writeFileSync(at("new", unfinishedName), deadProcess);
   const { code, err } = await run("restore", "--from", url, ...withKey, ...namesOf("new"));
-  expect([code, err]).toEqual([0, expect.stringMatching(/--backup-keep \(30[^]*--backup-key-file[^]*--values-to/)]);
+  expect([code, err]).toEqual([0, expect.stringMatching(/--backup-to[^]*--backup-key-file[^]*--values-to/)]);
+  renameSync(at("key"), at("key away"));
   await serve("new");
   await waitFor("the alarm", () => node.printed.err.includes("the backup of this data is encrypted"));
-  await kill();
-  await serve("new", ...withKey);
+  renameSync(at("key away"), at("key"));
   await save("later", null);
   expect(await json<SweepOut>("/value/sweep", { method: "POST" })).toMatchObject({
     Needed: { Count: 1 },

@@ -122,6 +122,8 @@ export class Model {
     const { outcome } = this.#seen.applied;
     switch (command.kind) {
       case "configure":
+        if ((command.settings.revision ?? Infinity) <= (this.world.settings?.revision ?? 0))
+          return refuse("version_mismatch");
         this.world.settings = command.settings;
         return accept();
       case "put":
