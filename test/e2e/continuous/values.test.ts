@@ -94,11 +94,11 @@ beforeAll(async () => {
   mkdirSync(at("tmp"));
   writeFileSync(at("key"), randomBytes(32).toString("hex"));
   // The first snapshot does not name the store of the values.
-  await serve("old", ...withKey, "--values-to", "");
+  await serve("old", ...withKey, "--backup-keep", "30d", "--values-to", "");
   await save("first", null);
   await run("backup", at("earlier"));
   await kill();
-  await serve("old", ...withKey, "--backup-keep", "30d");
+  await serve("old", ...withKey);
   key = ((await (await upload()).json()) as ValueKeyOut).Key;
   await save("order", { $slct: key, bytes: content.length });
 });
