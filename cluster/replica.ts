@@ -328,7 +328,6 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
   async #stop(): Promise<void> {
     await this.callbacks.close();
     // The node may stop before its first tick with settings, and must still upload its log.
-    this.settings.observe();
     this.#backup.tick();
     for (const cancel of this.#timers) cancel();
     this.requests.close();

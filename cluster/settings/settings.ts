@@ -78,6 +78,7 @@ export class ClusterSettings {
 
   /** The stores for work in the background, which must not begin with settings that the log has replaced. */
   get storesInForce(): Stores | undefined {
+    this.#observe();
     return this.#hasCaughtUp ? this.#stores : undefined;
   }
 
@@ -86,16 +87,9 @@ export class ClusterSettings {
     return this.#opener && { ...this.agreement.status(), outdated: this.#outdated };
   }
 
-  /** Notes that the node has caught up. */
-  observe(): void {
-    if (this.#hasCaughtUp || !this.#parts.isCaughtUp()) return;
-    this.#hasCaughtUp = true;
-    this.refresh();
-  }
-
   tick(): void {
     const nowMs = this.#parts.context.environment.time.nowMs();
-    this.observe();
+    this.#observe();
     if (nowMs >= this.#refreshAtMs) this.refresh();
     if (!this.#isSettled && this.#hasCaughtUp && nowMs >= this.#claimAtMs) this.#claim();
     this.agreement.tick(this.#stores);
@@ -135,6 +129,13 @@ export class ClusterSettings {
 
   close(): void {
     this.agreement.close();
+  }
+
+  /** Notes that the node has caught up. */
+  #observe(): void {
+    if (this.#hasCaughtUp || !this.#parts.isCaughtUp()) return;
+    this.#hasCaughtUp = true;
+    this.refresh();
   }
 
   #stored(): Settings | undefined {
