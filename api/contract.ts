@@ -144,11 +144,9 @@ export interface Responses {
   readonly Node: responses.NodeOut;
   readonly Alarm: responses.AlarmOut;
   readonly Cluster: responses.ClusterOut;
-  readonly Hold: holds.HoldOut;
   readonly Holds: holds.HoldsOut;
   readonly Member: { readonly ID: string; readonly Peer: string; readonly API: string };
   readonly MemberRemoved: { readonly ID: string; readonly Removed: boolean };
-  readonly Settings: config.SettingsOut;
   readonly Config: config.ConfigOut;
   readonly ConfigChanged: config.ConfigChangedOut;
   readonly Leader: { readonly Leader: string };

@@ -112,6 +112,13 @@ const situations: Readonly<Record<string, Row>> = {
     command: "start a worker for order, then look for it with slct workers",
     page: ["Start a worker for order, then look for it among the workers.", "[See the workers]"],
   },
+  "a hold": {
+    facts: open("pending", problem("held")),
+    says: ["It has a problem."],
+    actions: ["watch", "timeline"],
+    command: "end the hold, then slct run why -w order/1",
+    page: ["End the hold, then watch order/1."],
+  },
   "no version": {
     facts: open("pending", { ...problem("no_version"), CodeVersion: "7" }),
     says: ["It has a problem."],

@@ -148,6 +148,8 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "DELETE /cluster/members/:node": ["/cluster/members/n9", ["admin"]],
   "POST /cluster/transfer": ["/cluster/transfer", ["admin"], { To: "n9" }],
   "GET /cluster/backup": ["/cluster/backup", ["admin"]],
+  "GET /cluster/config": ["/cluster/config", ["admin"]],
+  "PATCH /cluster/config": ["/cluster/config?dryRun=true", ["admin"], {}],
   "GET /hold": ["/hold", everybody],
   "POST /hold": ["/hold", writers, { Scope: "TYPE/" }],
   "POST /release": ["/release", writers, { Scope: "TYPE/" }],
@@ -275,6 +277,7 @@ describe("fields", () => {
     ],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],
+    ...["ConfigBody.BackupKeyFile", "ConfigBody.BackupTo", "ConfigBody.ValuesTo"],
   ];
 
   test("every text of a body is known to be a name or none", () => {

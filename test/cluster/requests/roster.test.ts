@@ -196,7 +196,10 @@ test("a page of types ends at a limit, and the next one goes on behind it", asyn
   const { types, cursor = "" } = await countTypes(store, { prefix: "" });
   expect([types, await countTypes(store, { prefix: "", cursor })]).toEqual([
     [],
-    { types: [{ scope: "z/", pending: 1, running: 0, oldest: "z/1" }], cursor: undefined },
+    {
+      types: [{ scope: "z/", pending: 1, running: 0, waiting: 0, paused: 0, failed: 0, owed: 0, oldest: "z/1" }],
+      cursor: undefined,
+    },
   ]);
 });
 

@@ -67,7 +67,8 @@ export class ValuesSite extends Site {
     expect((await this.node.submit({ kind: "delete", id, force: true })).outcome.ok).toBe(true);
   }
 
-  sweepAfter(minutes: number, isDryRun = false) {
+  async sweepAfter(minutes: number, isDryRun = false) {
+    await this.cluster.until(() => this.node.ready());
     this.aheadMs += minutes * minuteMs;
     return this.node.values.sweep(isDryRun);
   }

@@ -37,7 +37,10 @@ test("slct has the manual and the production files, and no tests", () => {
 
 test("slct-sdk has no service, and depends only on a parser of JavaScript", () => {
   const manifest = readFileSync(join(dir, "slct-sdk/node_modules/slct-sdk/package.json"), "utf8");
-  expect(Object.keys((JSON.parse(manifest) as { dependencies: object }).dependencies)).toEqual(["acorn", "eslint-scope"]);
+  expect(Object.keys((JSON.parse(manifest) as { dependencies: object }).dependencies)).toEqual([
+    "acorn",
+    "eslint-scope",
+  ]);
   expect(installed("slct-sdk").filter((file) => /\/(cli|cluster|raft|select)\//.test(file))).toEqual([]);
 });
 

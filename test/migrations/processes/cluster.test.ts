@@ -44,8 +44,8 @@ function newCluster(): ProcessCluster {
   return cluster;
 }
 
-async function start({ cluster }: Site, ids: readonly string[], flags: readonly string[] = []): Promise<Client> {
-  await Promise.all(ids.map((id) => cluster.startBuild(id, mainFile, flags)));
+async function start({ cluster }: Site, ids: readonly string[]): Promise<Client> {
+  await Promise.all(ids.map((id) => cluster.startBuild(id, mainFile, [])));
   return createClient({ endpoints: ids.map((id) => cluster.member(id).api) });
 }
 
@@ -163,8 +163,10 @@ describe.runIf(needs("tar")).for(releases)("three killed nodes of %s", (release)
   if (has(release, "debts"))
     test("keep a run whose refund has failed, when a shorter retention time deletes the others", async () => {
       const site = await unpackSite(release);
-      const client = await start(site, nodes, ["--retention-ms", "60000"]);
+      const client = await start(site, nodes);
       await expectEqualReplicas(site, client);
+      const url = site.cluster.member("n1").api;
+      await run(process.execPath, [mainFile, "config", "set", "retention", "1m", "--endpoints", url]);
       // The last of these has ended after the run that owes.
       await waitFor("the retention", async () => (await site.cluster.call("/state/order%2Fended-c")).status === 404);
       expect(await client.run("booking/owing").get()).toMatchObject({ Problem: { Code: "owed" } });

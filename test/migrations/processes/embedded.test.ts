@@ -125,7 +125,8 @@ describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embe
     const holders = new Set(MissingValues.map(({ NeededBy }) => NeededBy.at(-1)));
     expect([code, ...holders]).toEqual(has(version, "valuesInBackups") ? [0] : [65, "report/first"]);
 
-    await slct(["restore", "--from", store, "--backup-key-file", keyFile, "--embedded", dir]);
+    const restore = ["restore", "--from", store, "--backup-key-file", keyFile, "--embedded", dir];
+    await slct(code === 0 ? restore : [...restore, "--allow-missing-values"]);
     const { client } = await embedded({ dir, release: true, valuesTo: store, ...keepTimes });
     expect(await client.run("report/first").get()).toMatchObject({ Status: "completed" });
     if (has(version, "valuesInBackups")) await expectResult(client, "report/first", "ada");

@@ -188,6 +188,8 @@ test("every route of the running service is covered", async () => {
       "GET /channel/{chan}/buffer",
       ...["GET /value", "GET /value/{key}", "PUT /value/{key}"],
       "POST /value/sweep",
+      // Only the command changes the settings of a cluster.
+      ...["GET", "PATCH"].map((method) => `${method} /cluster/config`),
       "POST /batch",
       "POST /batch/lines",
     ].sort(),
