@@ -34,8 +34,8 @@ export class Agreement {
 
   status(): Omit<SettingsStatus, "outdated"> {
     return {
-      backupProof: this.#proofs.get("backupProof")?.own ?? "",
-      valuesProof: this.#proofs.get("valuesProof")?.own ?? "",
+      backupProof: this.#proofs.get("backupProof")?.text ?? "",
+      valuesProof: this.#proofs.get("valuesProof")?.text ?? "",
       keyId: this.#stores?.backup?.keys[0]?.identity ?? "",
     };
   }
@@ -86,11 +86,14 @@ export class Agreement {
 
   #strangersText(role: Role, content: string): string | undefined {
     const proof = this.#proofs.get(role);
-    if (proof === undefined || proof.strangers.length === 0) return undefined;
+    if (proof === undefined) return undefined;
+    const { strangers, deniers } = proof;
+    if (strangers.length + deniers.length === 0) return undefined;
+    const { self } = this.#parts;
     const { url } = proof.store;
     const advice = url.startsWith("file:") ? "Mount the same disk there" : "Check the AWS_* variables";
-    const writers = proof.strangers.join(", ");
-    return `the stores of ${content} differ: ${this.#parts.self} does not find what ${writers} wrote to ${url}. ${advice} on all nodes`;
+    const [reader, writers] = strangers.length > 0 ? [self, strangers.join(", ")] : [deniers[0], self];
+    return `the stores of ${content} differ: ${reader} does not find what ${writers} wrote to ${url}. ${advice} on all nodes`;
   }
 
   #keysText(): string | undefined {

@@ -1,6 +1,7 @@
 /**
  * Proves that the members see one store. Each one writes an empty object with a random name, and tells the others that
  * name in its status. A member that does not find the object has another store, as when a shared disk is not mounted.
+ * It tells that too, because a member with an old copy of the store finds the objects of all others there.
  */
 import { createHash, randomBytes } from "node:crypto";
 import type { NodeId } from "../../raft/types.js";
@@ -14,7 +15,7 @@ export interface ProofParts {
   readonly mark: string;
   readonly self: NodeId;
   readonly time: Pick<Time, "nowMs">;
-  /** This node has a new proof to tell. */
+  /** This node has a new proof or verdict to tell. */
   readonly onWritten: () => void;
 }
 
@@ -23,6 +24,8 @@ interface Seen {
   readonly sinceMs: number;
   misses: number;
   isFound: boolean;
+  /** What the member says of the proofs of others: see {@link verdictOf}. */
+  verdicts: readonly string[];
 }
 
 /** How often a node looks whether its own object is still there. */
@@ -53,28 +56,42 @@ export class Proof {
     return this.#parts.store;
   }
 
-  /** Empty until this node has written its object. */
-  get own(): string {
-    return this.#own;
+  /** The proof of this node and its verdicts, separated by spaces. Empty until this node has written its object. */
+  get text(): string {
+    const judged = this.#seen.values().filter((one) => one.isFound || isMissed(one));
+    return [this.#own, ...judged.map((one) => verdictOf(one.proof, one.isFound))].join(" ");
   }
 
   /** The members whose objects this node does not find. */
   get strangers(): NodeId[] {
-    return [...this.#seen].filter(([, { misses, isFound }]) => !isFound && misses >= missesMax).map(([id]) => id);
+    return [...this.#seen].filter(([, one]) => isMissed(one)).map(([id]) => id);
+  }
+
+  /** The members that do not find the object of this node. */
+  get deniers(): NodeId[] {
+    return [...this.#seen].filter(([, one]) => one.verdicts.includes(verdictOf(this.#own, false))).map(([id]) => id);
   }
 
   get hasUnchecked(): boolean {
     const sinceMsMin = this.#parts.time.nowMs() - uncheckedMsMax;
-    return this.#seen.values().some((one) => !one.isFound && one.misses < missesMax && one.sinceMs > sinceMsMin);
+    const isJudged = (one: Seen) =>
+      isMissed(one) ||
+      (one.isFound && [true, false].some((isFound) => one.verdicts.includes(verdictOf(this.#own, isFound))));
+    return this.#seen.values().some((one) => !isJudged(one) && one.sinceMs > sinceMsMin);
   }
 
-  /** @param told the proofs of the other members that respond */
+  /** @param told the `text` of the other members that respond */
   tick(told: ReadonlyMap<NodeId, string>): void {
     const nowMs = this.#parts.time.nowMs();
     for (const id of this.#seen.keys()) if (!told.has(id)) this.#seen.delete(id);
-    for (const [id, proof] of told) {
-      if (this.#seen.get(id)?.proof === proof) continue;
-      this.#seen.set(id, { proof, sinceMs: nowMs, misses: 0, isFound: false });
+    for (const [id, text] of told) {
+      const [proof = "", ...verdicts] = text.split(" ");
+      const known = this.#seen.get(id);
+      if (known?.proof === proof) {
+        known.verdicts = verdicts;
+        continue;
+      }
+      this.#seen.set(id, { proof, sinceMs: nowMs, misses: 0, isFound: false, verdicts });
       // The member may have written again because the store was emptied.
       this.#dueMs = this.#ownDueMs = -Infinity;
     }
@@ -100,7 +117,7 @@ export class Proof {
     for (const [id, seen] of this.#seen) {
       if (seen.isFound || !/^[0-9a-f]{24}$/.test(seen.proof) || !seen.proof.startsWith(this.#urlHash)) continue;
       seen.isFound = await this.#has(id, seen.proof);
-      if (!seen.isFound) seen.misses++;
+      if (seen.isFound || ++seen.misses === missesMax) this.#parts.onWritten();
     }
   }
 
@@ -127,4 +144,13 @@ export class Proof {
     const { clusterId, mark } = this.#parts;
     return `${clusterId}/${proofsPrefix}${mark.slice(0, 8)}-${id}/`;
   }
+}
+
+function isMissed({ isFound, misses }: Seen): boolean {
+  return !isFound && misses >= missesMax;
+}
+
+/** Says whether a member has found the object of this proof. */
+function verdictOf(proof: string, isFound: boolean): string {
+  return `${isFound ? "+" : "-"}${proof.slice(-8)}`;
 }

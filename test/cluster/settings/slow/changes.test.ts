@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { openMemory } from "../../../../cluster/object-store/memory.js";
+import { openObjectStore } from "../../../../cluster/object-store/open.js";
 import type { RestartingNode } from "../../../../cluster/restarting-node.js";
 import { parseKey, type Key } from "../../../../protocol/large-values.js";
 import { minuteMs, ValuesSite } from "../../values/site.js";
@@ -118,4 +119,16 @@ test("members with different stores at one URL raise an alarm, and take no value
   await site.write();
   await site.cluster.until(() => site.alarmOf("stores_differ") === undefined);
   expect(await download(site.cluster.node("n2"), await upload(site.cluster.node("n1")))).toBe("123");
+});
+
+test("a member with an old copy of the store takes no value, although it finds what the others wrote", async () => {
+  const site = await ValuesSite.begin(false, ["n1", "n2"]);
+  await upload(site.cluster.node("n1"));
+  await site.cluster.stop("n2");
+  const copy = site.cluster.dir("copy");
+  cpSync(site.dir, copy, { recursive: true });
+  site.values = Object.defineProperty(openObjectStore(`file:${copy}`, {}), "url", { value: site.values.url });
+  await site.start("n2");
+  await site.cluster.until(() => site.cluster.node("n2").ready());
+  await expect(upload(site.cluster.node("n2"))).rejects.toThrow("n1 does not find what n2 wrote");
 });
