@@ -37,7 +37,10 @@ export async function findBackup(search: Search): Promise<BackupFolder> {
   const ends = await Promise.all(found.map(endOf));
   const lines = ends
     .sort((a, b) => b.point.timeMs - a.point.timeMs)
-    .map((end) => `--from-cluster ${end.clusterId} (last write ${pointText(end.point)}, ${byteCountText(end.bytes)})`);
+    .map((end) => {
+      const point = `${end.isSnapshot ? "its log cannot be read here, last snapshot" : "last write"} ${pointText(end.point)}`;
+      return `--from-cluster ${end.clusterId} (${point}, ${byteCountText(end.bytes)})`;
+    });
   throw new BackupError([`${store.url} ${problem}. Choose one:`, ...lines].join("\n"));
 }
 
@@ -52,8 +55,9 @@ async function endOf({ clusterId, folder, newest }: Found) {
   }
   // Without its key, a backup shows only the time of its snapshot.
   const log = last && (await folder.getLog(last).catch(ignoreBackupError));
+  if (last && !log) return { clusterId, bytes, isSnapshot: true, point: newest };
   const timeMs = log?.entries.map(stampOf).findLast((stamp) => stamp !== undefined) ?? newest.timeMs;
-  return { clusterId, bytes, point: { index: last?.last ?? newest.index, timeMs } };
+  return { clusterId, bytes, isSnapshot: false, point: { index: last?.last ?? newest.index, timeMs } };
 }
 
 /** The clusters that have a backup at the URL. @throws BackupError if it has too many folders; StoreError */
