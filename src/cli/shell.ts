@@ -41,6 +41,7 @@ export interface Request extends MutationOptions {
   readonly query?: Call["query"];
   readonly body?: unknown;
   readonly waitMs?: number;
+  readonly isLong?: boolean;
   readonly ifVersion?: number;
   readonly lock?: string;
 }
@@ -108,9 +109,9 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
     invocation,
     suggest: suggester(flags),
     signal,
-    call: async (method, path, { query, body, waitMs, ...options } = {}) => {
+    call: async (method, path, { query, body, waitMs, isLong, ...options } = {}) => {
       const names = requester.transport.namespace;
-      const content = { query, waitMs, ...(body !== undefined && { body: writeJson(names.global(body)) }) };
+      const content = { query, waitMs, isLong, ...(body !== undefined && { body: writeJson(names.global(body)) }) };
       return names.local(readJson((await requester.send(method, path, { signal, ...options }, content)).text));
     },
   };

@@ -66,13 +66,15 @@ async function set(shell: Shell, written: Readonly<Record<"name" | "value", stri
     [field]: parseValue(key, written),
     ...((copy ?? force) && { MissingValues: copy ? "copy" : "abandon" }),
   };
-  const request = { query: { dryRun }, body, waitMs: changeMsMax };
+  await shell.patient();
+  const request = { query: { dryRun }, body, timeoutMs: changeMsMax, isLong: true };
   const changed = (await shell.call("PATCH", path, request)) as unknown as ConfigChangedOut;
   const before = settingText(key, changed.Before[field]);
   const after = settingText(key, changed.Settings[field]);
   const change = `${dryRun ? "Would change" : "Changed"} ${name} from ${before} to ${after}.`;
   const lines = [before === after ? `${name} is ${after} already.` : change, ...deletesLines(changed.Deletes, dryRun)];
   await (out.format === "table" ? out.write(`${lines.map(visible).join("\n")}\n`) : out.done(changed, name));
+  if (!dryRun) out.warn(settingsFileText(key, changed.Settings[field]));
   if (dryRun || key !== "valuesTo") return;
   let config: ConfigOut = changed;
   for (let pauses = 0; pauses < copyWait.pausesMax && config.EarlierValuesTo.length > 0; pauses++) {
@@ -127,5 +129,16 @@ function earlierText({ EarlierValuesTo }: ConfigOut): string {
   return noteOf(
     `the leader still copies large values from ${EarlierValuesTo.join(", ")}`,
     "Keep that store until slct config no longer names it. The log of the leader has the failures of the copy.",
+  );
+}
+
+/** The records of a cluster are lost with its disks, so only the settings of a node can then name the backup. */
+function settingsFileText(key: SettingKey, value: number | string): string {
+  if (value === "" || (key !== "backupTo" && key !== "backupKeyFile")) return "";
+  const variable = key === "backupTo" ? "SLCT_BACKUP_TO" : "SLCT_BACKUP_KEY_FILE";
+  const use = key === "backupTo" ? "Nodes that have lost all disks begin empty" : "A restore does not find the keys";
+  return noteOf(
+    `now write ${variable}=${value} into the settings of each node`,
+    `${use} without it. It needs no restart.`,
   );
 }

@@ -24,6 +24,9 @@ const sweepMsMax = 3_600_000;
 /** A sweep that fails later than this is not asked for again. */
 const retryMsMax = 5000;
 
+/** A node needs ten seconds to find out that its store hangs, and the command must wait for that response. */
+const answerMsMax = 20_000;
+
 export function addLargeValues(program: Command): void {
   const value = program.command("value").description("fetch large values, and delete those that no run needs");
   value
@@ -43,7 +46,8 @@ async function get(shell: Shell, text: string, file: string | undefined): Promis
   if (file !== undefined && statSync(file, { throwIfNoEntry: false })?.isFile() === false)
     throw new UsageError(`${file} is not a file`, "Without --out, the value is printed.");
   const mayRepeat = file !== undefined || codecs.length > 0;
-  await download(requester.transport, text, { signal, mayRepeat }, async ({ chunks }) => {
+  await shell.patient();
+  await download(requester.transport, text, { signal, mayRepeat, timeoutMs: answerMsMax }, async ({ chunks }) => {
     const content = codecs.length === 0 ? chunks : [await decoded(await buffer(chunks), codecs)];
     await (file === undefined ? print(shell, content) : save(file, content));
   });

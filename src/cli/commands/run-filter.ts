@@ -1,8 +1,9 @@
 /**
  * What the commands share that change many runs: the options of a filter, the question before it is applied, and the report.
  */
-import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
+import { InvalidArgumentError, Option, type Command, type OptionValues } from "@commander-js/extra-typings";
 import { present } from "../../../protocol/frozen/present.js";
+import { parseBound } from "../../../protocol/limits.js";
 import { countText } from "../../../runs/views/phrase.js";
 import { planLength, plannedMax } from "../../../runs/format/repair.js";
 import { defaultStatus } from "../../../runs/views/summary.js";
@@ -58,10 +59,15 @@ export function addFilterOptions<Args extends unknown[], Options extends OptionV
   command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
   command.option("--dry-run", "change nothing, and print what would happen");
   command.option("-y, --yes", "do not ask for confirmation before a filter is applied");
-  command.option("--rate <rate>", "with a filter: change at most this many runs in a time, such as 50/s", key);
+  command.option("--rate <rate>", "with a filter: change at most this many runs in a time, such as 50/s", rateText);
   command.addOption(requestIdOption());
   command.option("--cursor <text>", "with --request-id: continue an interrupted filter where it has stopped", key);
   refuseUnclearFilters(command);
+}
+
+function rateText(text: string): string {
+  if (parseBound("rate", text)?.count) return text;
+  throw new InvalidArgumentError("Write a count and a time, such as 50/s or 100/15m.");
 }
 
 export function hasFilter({ type, prefix, status, codeVersion, label }: FilterOptions): boolean {
