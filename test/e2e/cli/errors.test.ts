@@ -162,7 +162,7 @@ test("init keeps secrets private, and never replaces them", async () => {
   expect((await slct(...args)).code).toBe(0);
   const read = () => readFileSync(join(dir, "prod/n2/slct.env"), "utf8");
   const settings = read();
-  expect(settings).toContain("SLCT_HOST=0.0.0.0\nSLCT_PORT=8081\nSLCT_PEER_LISTEN=0.0.0.0:7001\n");
+  expect(settings).toContain("SLCT_HOST=::\nSLCT_PORT=8081\nSLCT_PEER_LISTEN=[::]:7001\n");
   expect(settings).toContain(",n3=[fd00::3]:7001=http://[fd00::3]:8081\n");
   for (const name of ["admin.token", "n1/slct.env", "n2/peer-keys", "n3/tokens"])
     expect(statSync(join(dir, "prod", name)).mode & 0o777).toBe(0o600);

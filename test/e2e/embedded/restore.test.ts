@@ -89,6 +89,8 @@ test("a restored folder with open work is held, until its program gives the opti
 
 test("the program is warned of a backup that cannot be written, and of one that lacks its end", async () => {
   const { project, dir } = newProject();
+  // A new folder does not start while its store fails.
+  await (await embedded({ dir })).close();
   writeFileSync(join(project, "no-folder"), "");
   const warnings: string[] = [];
   const listener = ({ message }: Error) => warnings.push(message);

@@ -29,10 +29,7 @@ function onSync(fd: unknown): void {
   note("sync", pathOf(fd));
 }
 
-const handle = await fs.promises.open(import.meta.filename);
-before(Object.getPrototypeOf(handle) as object, "sync", (self) => onSync((self as typeof handle).fd));
-await handle.close();
-for (const name of ["fsyncSync", "fdatasync"]) before(fs, name, (_, fd) => onSync(fd));
+for (const name of ["fsync", "fsyncSync", "fdatasync"]) before(fs, name, (_, fd) => onSync(fd));
 before(fs, "writev", (_, fd) => note("write", pathOf(fd)));
 before(fs.promises, "link", (_, path) => note("link", path));
 
