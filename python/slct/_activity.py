@@ -272,7 +272,9 @@ def _raised(error: BaseException, task: Task) -> Outcome:
         )
     error = main_error(error)
     if not isinstance(error, Failure):
-        return failed(code, message, is_final=is_listed(error, task._never), trace=trace)
+        outcome = failed(code, message, is_final=is_listed(error, task._never), trace=trace)
+        pause = None if task._retry_after is None else f"{task._retry_after}ms"
+        return Outcome(outcome.action, outcome.body | given(RetryAfter=pause))
     if type(error) is not Failure:
         trace["Class"] = name_of(type(error))
     try:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ._encode import encode_with_forms
+from ._request import Duration, milliseconds
 
 
 @dataclass(frozen=True)
@@ -24,6 +25,7 @@ class Task:
     _never: Sequence[str] = field(default=(), repr=False, compare=False)
     _cancelled: threading.Event = field(default_factory=threading.Event, repr=False, compare=False)
     _on_heartbeat: Callable[[Any], object] | None = field(default=None, repr=False, compare=False)
+    _retry_after: int | None = field(default=None, init=False, repr=False, compare=False)
 
     @property
     def cancelled(self) -> bool:
@@ -45,3 +47,7 @@ class Task:
         wire = encode_with_forms(details, "details")
         if self._on_heartbeat is not None:
             self._on_heartbeat(wire)
+
+    def retry_after(self, pause: Duration) -> None:
+        """Sets the pause before the next attempt. Call it before you raise. That attempt then does not count."""
+        object.__setattr__(self, "_retry_after", milliseconds(pause))

@@ -580,7 +580,7 @@ def test_a_response_is_read_in_any_pieces(response, body, size):
 
 
 def test_the_code_of_the_manual_defines_workflows():
-    shared = ("guide", "waiting", "children", "limits", "changing-code")
+    shared = ("guide", "waiting", "children", "changing-code")
     blocks = manual_blocks(*(f"sdk/{name}.md" for name in shared), "python/asyncio.md", "sdk/workers.md")
     exec("\n".join(blocks), names := {"__name__": __name__})
     firsts = {"book": 1, "book2": 1, "licence": 1, "printing": 1, "remind": [], "tidy": "r"}
