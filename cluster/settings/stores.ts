@@ -23,6 +23,11 @@ export interface StoreAccess {
   readonly local?: ObjectStore;
   /** Whether `local` gets new values while the cluster has no shared store. */
   readonly writesLocal: boolean;
+  /**
+   * A store that all nodes share, for new values while the cluster has none in its settings. The records do not name
+   * it, so it can move with the data of a local cluster.
+   */
+  readonly fallback?: ObjectStore | undefined;
   /** The folder for temporary files. */
   readonly dataDir: string;
   readonly backupIntervalMs: number;
@@ -88,10 +93,11 @@ export class StoreOpener {
   /** @param encrypted the store of the backup, if that is encrypted */
   #openValues(settings: Settings, encrypted: ObjectStore | undefined): ValuesTarget | undefined {
     const { valuesTo = "", valuesKeepMs: keepMs = Infinity, earlierValuesTo = [] } = settings;
-    const { local, writesLocal, dataDir } = this.#access;
-    const first = this.#use("valuesTo", valuesTo) ?? (writesLocal ? local : undefined);
+    const { local, writesLocal, fallback, dataDir } = this.#access;
+    const first = this.#use("valuesTo", valuesTo) ?? (writesLocal ? local : fallback);
     if (first === undefined) return undefined;
     const earlier = earlierValuesTo.map((url) => this.#access.open(url));
+    if (fallback !== undefined && fallback.url !== first.url) earlier.push(fallback);
     const isCovered = encrypted !== undefined && `${first.url}/`.startsWith(`${encrypted.url}/`);
     return {
       stores: [first, ...(local === undefined || local === first ? [] : [local]), ...earlier],

@@ -22,6 +22,9 @@ export interface StoreOptions extends Pick<StoreAccess, "writesLocal" | "backupI
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** In this variable, the nodes of a local cluster get the URL of their `fallback`. */
+export const fallbackVariable = "LOCAL_CLUSTER_VALUES";
+
 export function storeAccessOf(
   { node, stores }: { readonly node: NodeConfig; readonly stores: StoreOptions },
   env: Environment,
@@ -29,10 +32,12 @@ export function storeAccessOf(
 ): StoreAccess {
   const { dataDir } = node;
   const { keys, ...own } = stores;
+  const fallback = env[fallbackVariable];
   return {
     ...own,
     dataDir,
     local: openObjectStore(localValuesOf(dataDir), env),
+    fallback: fallback ? openObjectStore(fallback, env) : undefined,
     open: (url) => withMountCheck(openApart(url, env), node, false),
     use(role, url) {
       const { flag } = settingRows[role];

@@ -1,9 +1,10 @@
 /**
  * `slct dev`: a local cluster, and some commands to try it.
  */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ownValuesName } from "../../../cluster/disk/directory.js";
 import { onSignal } from "../../node/signals.js";
 import { UsageError } from "../errors.js";
 import { openCluster, type Wanted } from "./cluster-file.js";
@@ -27,6 +28,7 @@ export async function dev(flags: readonly string[], { data, demo, ...wanted }: D
   const dir = data ?? mkdtempSync(join(tmpdir(), "slct-dev-"));
   try {
     const cluster = await openCluster(dir, existsSync(join(dir, "cluster.json")) ? wanted : await checkNew(wanted));
+    mkdirSync(join(dir, ownValuesName), { recursive: true, mode: 0o700 });
     await runNodes({ dir, cluster, flags, stopped }, async (nodes) => {
       const apis = nodes.map(({ api }) => api);
       // Each line names its node, because the current context may be a production cluster.

@@ -2,9 +2,11 @@
  * Runs one node of a local cluster as a child process.
  */
 import { spawn, type ChildProcess } from "node:child_process";
-import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { urlHost } from "../../../api/wire/addresses.js";
+import { ownValuesName } from "../../../cluster/disk/directory.js";
+import { fallbackVariable, localValuesOf } from "../../node/stores.js";
 import type { ClusterFile, ClusterMember } from "./cluster-file.js";
 import { loopback } from "./free-ports.js";
 import { builtFile } from "./project.js";
@@ -58,9 +60,11 @@ export function startNode(
   // The IPC channel tells the node when its parent has ended. Options of Node.js itself, such as --cpu-prof, are passed on.
   const { command = [process.execPath, ...process.execArgv, mainFile], env } = launch;
   const [program = "", ...before] = command;
+  // `slct dev` makes this folder. Other commands that start its cluster need the values too.
+  const values = existsSync(join(dir, ownValuesName)) && { [fallbackVariable]: localValuesOf(dir) };
   const child = spawn(program, [...before, ...flagsOf(cluster, member, dataDir), ...nodeFlags], {
     stdio: ["ignore", log, log, "ipc"],
-    env: { ...defaults, SLCT_CALLBACK_SECRETS: cluster.webhookSecret, ...process.env, ...env },
+    env: { ...defaults, ...values, SLCT_CALLBACK_SECRETS: cluster.webhookSecret, ...process.env, ...env },
   });
   closeSync(log);
   const ended = new Promise<string>((resolve) => {

@@ -1,10 +1,12 @@
 /**
  * `slct dev`, and commands whose node goes away and comes back.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
+import { createClient } from "../../../sdk/client.js";
+import { createCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun, isFree } from "../../../src/cli/local/free-ports.js";
 import { runAll } from "../console.js";
 import { waitFor } from "../harness.js";
@@ -46,6 +48,27 @@ test.runIf(needs("bash"))("the lines of `slct dev` work, and nothing stays behin
   expect(existsSync(data)).toBe(true);
   expect(await interrupt(dev)).toBe(0);
   expect([existsSync(data), await isFree(port)]).toEqual([false, true]);
+});
+
+test("large values need no setting, move with the data, and outlast a change of the store", async () => {
+  const [first, moved, value] = [join(dir, "first"), join(dir, "moved"), "x".repeat(2_000_000)];
+  // A folder of `npm start` has no store yet.
+  await createCluster(first, { nodes: 3, port });
+  const dev = slct("dev", "--data", first);
+  await prints(dev, "slct is running");
+  const run = await createClient({ endpoints: [`http://127.0.0.1:${port}`] }).start("hello", value, { id: "1" });
+  const { Input } = (await (await fetch(`http://127.0.0.1:${port}/run/${encodeURIComponent(run.id)}`)).json()) as {
+    Input: { $slct: string };
+  };
+  const read = async () => (await fetch(`http://127.0.0.1:${port + 2}/value/${Input.$slct}`)).json();
+  await interrupt(dev);
+  renameSync(first, moved);
+  await prints(slct("dev", "--data", moved), "slct is running");
+  expect(await read()).toBe(value);
+  expect((await slct("config", "set", "values-to", `file:${join(dir, "store")}`, "--copy")).code).toBe(0);
+  await waitFor("the copy", () => globSync(join(dir, "store/**", `*${Input.$slct.slice(-64)}*`)).length > 0);
+  expect(await read()).toBe(value);
+  expect([existsSync(first), (await slct("status")).code]).toEqual([false, 0]);
 });
 
 test("with a tokens file, it needs no token to see that its node is ready", async () => {
