@@ -1,17 +1,27 @@
 /**
- * `npm run packages`: writes the two packages into dist/packages. `slct` is this folder. `slct-sdk` has only the client
- * and the SDK, from the same build, so that applications do not install the service.
+ * `npm run packages`: writes the packages into dist/packages. `slct` is this folder. `slct-sdk` has only the client and
+ * the SDK, from the same build, so that applications do not install the service. wheel/ makes those for Python.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { projectDir } from "../src/cli/local/project.js";
+import { collectBundle } from "./wheel/bundle.js";
+import { writeWheel } from "./wheel/wheels.js";
 
 interface Manifest extends Readonly<Record<string, unknown>> {
+  readonly version: string;
   readonly dependencies: Readonly<Record<string, string>>;
   readonly exports: Readonly<Record<string, unknown>>;
   readonly typesVersions: { readonly "*": Readonly<Record<string, unknown>> };
 }
+
+interface Tarball {
+  readonly filename: string;
+  readonly files: readonly { readonly path: string }[];
+}
+
+const reportBytesMax = 64 * 1024 * 1024;
 
 const readme = `# slct-sdk
 
@@ -42,8 +52,18 @@ const whole = JSON.parse(readFileSync(join(projectDir, "package.json"), "utf8"))
 writeFileSync(join(application, "package.json"), JSON.stringify(manifest(whole), null, 2));
 
 // `prepare` would build again.
-const options = ["--ignore-scripts", "--silent", "--pack-destination", packages];
-execFileSync("npm", ["pack", projectDir, application, ...options], { stdio: "inherit" });
+const options = ["--ignore-scripts", "--silent", "--json", "--pack-destination", packages];
+const report = execFileSync("npm", ["pack", projectDir, application, ...options], {
+  encoding: "utf8",
+  maxBuffer: reportBytesMax,
+});
+const tarballs = Object.values(JSON.parse(report) as Record<string, Tarball>);
+for (const { filename } of tarballs) console.log(filename);
+
+console.log(await writeWheel(packages, whole.version));
+const bundle = collectBundle(tarballs[0]?.files.map(({ path }) => path) ?? []);
+if (typeof bundle === "string") console.error(`The wheel with the node is left out: ${bundle}.`);
+else console.log(await writeWheel(packages, whole.version, bundle));
 
 /** Schedules need `croner`. */
 function needsNoPackage(path: string): boolean {

@@ -102,7 +102,7 @@ export function Runs() {
 const noRuns = (hasStates: boolean) => [
   <b>No runs yet.</b>,
   <span class="soft">
-    A run appears here when a program starts a workflow. To see some, try <code>npx slct dev --demo</code>.
+    A run appears here when a program starts a workflow. To see some, try <code>slct dev --demo</code>.
   </span>,
   hasStates && [
     <span class="soft">The counts above include plain states, which no SDK has started.</span>,

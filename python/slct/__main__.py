@@ -1,4 +1,7 @@
-"""`python -m slct check FILE`: replays the stored runs with the workflows of a module, before a deployment."""
+"""`python -m slct check FILE` replays the stored runs with the workflows of a module, before a deployment.
+
+All other arguments go to the command `slct`, as in `python -m slct dev`.
+"""
 
 import argparse
 import importlib
@@ -12,12 +15,13 @@ from pathlib import Path
 from types import ModuleType
 from typing import NoReturn
 
+import slct_command
+
 from . import CheckReport, Client, SlctError, check
 
 # As with the command `slct`, 1 is a verdict, and a code from 64 on means that the check could not be made.
 USAGE = 64
 BAD_MODULE = 65
-UNAVAILABLE = 69
 
 
 class _Parser(argparse.ArgumentParser):
@@ -26,6 +30,9 @@ class _Parser(argparse.ArgumentParser):
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
+    arguments = sys.argv[1:] if arguments is None else arguments
+    if list(arguments[:1]) != ["check"]:
+        slct_command.main(arguments or ["--help"])
     options = _parser().parse_args(arguments)
     try:
         with redirect_stdout(sys.stderr):
@@ -44,7 +51,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             report = check(client, workflows=workflows, batches=getattr(module, "batches", ()), **filters)
     except (SlctError, TypeError, RuntimeError) as error:
         print(error, file=sys.stderr)
-        return UNAVAILABLE if isinstance(error, SlctError) else BAD_MODULE
+        return slct_command.UNAVAILABLE if isinstance(error, SlctError) else BAD_MODULE
     print(json.dumps(report.raw) if options.json else _text(report))
     return 0 if report.ok else 1
 

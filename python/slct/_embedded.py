@@ -9,7 +9,6 @@ import logging
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 import threading
@@ -20,9 +19,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
+from slct_command import HELP, find_command
+
 from ._client import AsyncClient, BaseClient, Client
 from ._codec import Codec
-from ._command import find_installed
 from ._errors import SlctError
 from ._interceptors import Interceptor
 from ._request import Duration
@@ -42,11 +42,6 @@ RESTART_PAUSE_MAX = 10.0
 # An error shows this many of the command's last lines.
 LINES_MAX = 5
 
-_HELP = (
-    "Install Node.js 26 or newer, and the npm package slct in the release of this package. Install it from its "
-    "tarball, in your project or with --global: `npm install ./slct-VERSION.tgz`"
-)
-
 
 def embed(
     dir: str | os.PathLike[str] = ".slct-data", *, command: Sequence[str] | None = None, **options: Option
@@ -59,12 +54,13 @@ def embed(
 
     Args:
         dir: The folder of the node's data. It is created if it is missing.
-        command: How to run `slct`. Default: the one in `node_modules/.bin` here or above, or on the PATH.
+        command: How to run `slct`. Default: the one of the wheel for your platform. With the small wheel, the one in
+            `node_modules/.bin` here or above, or on the PATH.
         options: Options of the node: `backup_to="s3://…"` is `--backup-to`. `release=True` ends the hold with
             which a restored folder begins.
 
-    Raises SlctError: `bad_request` for a wrong option or folder, and `unreachable` if Node.js or the npm package is
-    missing, or the node cannot start.
+    Raises SlctError: `bad_request` for a wrong option or folder, and `unreachable` if the command is missing,
+    or the node cannot start.
     """
     for name in options.keys() & {"client", "namespace", "retry_for", "interceptors", "codec"}:
         raise SlctError("bad_request", f"{name} is not an option of a node. Give a client's options to node.client()")
@@ -88,12 +84,10 @@ def _with_own_names(message: str) -> str:
 
 
 def _find_command() -> list[str]:
-    if shutil.which("node") is None:
-        raise SlctError("unreachable", f"embed needs Node.js, and `node` is not on the PATH. {_HELP}")
-    found = find_installed([Path(sys.argv[0]).absolute().parent] if sys.argv else [])
+    found = find_command([Path(sys.argv[0]).absolute().parent] if sys.argv else [])
     if found is None:
-        raise SlctError("unreachable", f"embed needs the command `slct`, which was not found. {_HELP}")
-    return [found]
+        raise SlctError("unreachable", f"embed needs the command `slct`, which was not found. {HELP}")
+    return found
 
 
 class Embedded:
@@ -224,7 +218,7 @@ class _Keeper:
                 command, bufsize=0, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, env=env, **apart
             )
         except OSError as error:
-            raise SlctError("unreachable", f"`{shlex.join(command)}` cannot be run: {error}. {_HELP}") from None
+            raise SlctError("unreachable", f"`{shlex.join(command)}` cannot be run: {error}. {HELP}") from None
         self._said: deque[str] = deque(maxlen=LINES_MAX)
         self._is_serving = False
         limit = threading.Timer(START_MAX, self._process.kill)
@@ -234,7 +228,7 @@ class _Keeper:
             first = self.read()
             if first is None:
                 said = " ".join(self._said) or f"no response within {START_MAX} s"
-                raise SlctError("unreachable", f"`{shlex.join(command)}` has failed: {said}. {_HELP}")
+                raise SlctError("unreachable", f"`{shlex.join(command)}` has failed: {said}. {HELP}")
             if "Error" in first:
                 raise SlctError(first["Code"], _with_own_names(first["Error"]))
         except BaseException:

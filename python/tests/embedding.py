@@ -127,16 +127,13 @@ def test_the_errors_of_the_command_are_raised(project):
     with pytest.raises(slct.SlctError, match="Use retention_ms") as raised:
         slct.embed(retention_sm=1)
     assert raised.value.code == "bad_request"
-    with pytest.raises(slct.SlctError, match=r"has failed: .*unknown command.*Install Node\.js"):
+    with pytest.raises(slct.SlctError, match=r"has failed: .*unknown command.*Install the wheel"):
         slct.embed(command=["sh", "-c", "echo unknown command $0; exit 64"])
 
 
-def test_without_node_or_the_package_it_says_what_to_install(tmp_path, monkeypatch):
+def test_without_the_command_it_says_what_to_install(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "argv", ["program.py"])
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(slct.SlctError, match=r"needs Node\.js.*npm install \./slct"):
-        slct.embed()
-    (tmp_path / "node").touch(mode=0o755)
-    with pytest.raises(slct.SlctError, match=r"needs the command `slct`.*npm install \./slct"):
+    with pytest.raises(slct.SlctError, match=r"needs the command `slct`.*wheel.*npm install \./slct"):
         slct.embed()

@@ -49,7 +49,7 @@ def test_other_tests_load_nothing_and_a_missing_command_is_explained(tmp_path):
     )
     output = run_pytest(tmp_path, PATH="")
     assert "1 passed, 1 error" in output
-    assert "npm install --save-dev ./slct" in output
+    assert "Install the wheel of slct for your platform" in output
 
 
 def test_the_variable_names_the_command(monkeypatch):

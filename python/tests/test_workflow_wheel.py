@@ -1,4 +1,4 @@
-"""The first workflows of a user, in an empty folder with the wheel and the command of the build.
+"""The first workflows of a user, in an empty folder with the wheel for this platform and without Node.js.
 
 `REWRITE=1` writes the new output into the tutorial.
 """
@@ -15,9 +15,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-import slct
 from programs import PATIENCE, ROOT, free_ports, running
-from test_wheel import python  # noqa: F401
+from test_wheel import SMALL, VERSION, install, run
 
 PAGE = ROOT / "docs/python/getting-started.md"
 END = "\x01"
@@ -26,8 +25,6 @@ END = "\x01"
 def script_of(page):
     """All commands run in one bash. A block that begins with `# name.py` is a file, or a change of it."""
     files = {}
-    # npx would take half a second to find the same file.
-    yield 'npx() { node_modules/.bin/"$@"; }'
     for language, block in re.findall(r"^```(\w+)\n(.*?)^```$", page, re.DOTALL | re.MULTILINE):
         if language == "console":
             yield from (f"{command}\necho {END}" for command in re.findall(r"^\$ (.*)", block, re.MULTILINE))
@@ -60,14 +57,43 @@ def masked(page):
     return [line.split() for line in page.splitlines()]
 
 
+@pytest.fixture(scope="module")
+def python(tmp_path_factory):
+    [wheel] = set(SMALL.parent.glob("*.whl")) - {SMALL}
+    return install(wheel, tmp_path_factory.mktemp("fresh"))
+
+
+@pytest.fixture(scope="module")
+def tools(tmp_path_factory):
+    """A folder for the PATH that has no Node.js."""
+    folder = tmp_path_factory.mktemp("tools")
+    for name in ("bash", "cat", "cp", "grep", "head", "sed", "sleep", "tail"):
+        (folder / name).symlink_to(shutil.which(name))
+    return folder
+
+
 @pytest.fixture
-def env(python, tmp_path):  # noqa: F811
-    """The variables of a shell in the folder `tmp_path`, which has both packages."""
-    (tmp_path / "node_modules/.bin").mkdir(parents=True)
-    (tmp_path / "node_modules/slct").symlink_to(ROOT)
-    (tmp_path / "node_modules/.bin/slct").symlink_to(ROOT / "dist/src/main.js")
-    env = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "PYTEST"))}
-    return env | {"PATH": f"{python.parent}:{env['PATH']}", "OPENAI_AGENTS_DISABLE_TRACING": "1"}
+def env(python, tools):
+    """The variables of a shell that has activated the environment."""
+    env = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "PYTEST", "npm_"))}
+    return env | {"PATH": f"{python.parent}:{tools}", "OPENAI_AGENTS_DISABLE_TRACING": "1"}
+
+
+def test_the_wheel_has_the_licences_of_its_parts(python):
+    [licenses] = python.parents[1].glob("lib/*/site-packages/slct-*.dist-info/licenses")
+    texts = "".join(file.read_text() for file in licenses.rglob("*") if file.is_file())
+    for owner in ("Node.js is licensed", "V8", "The LevelDB Authors", "Kris Zyp", "preact", "Apache License"):
+        assert owner in texts
+
+
+def test_embed_and_the_module_use_the_node_of_the_wheel(env, python, tmp_path):
+    (tmp_path / "program.py").write_text(
+        "import slct, subprocess, sys\n"
+        "with slct.embed() as node, node.client() as client:\n"
+        "    client.start('order', id='17')\n"
+        "    subprocess.run([sys.executable, '-m', 'slct', 'run', 'ls', '-o', 'name'], check=True)\n"
+    )
+    assert run(python, "program.py", cwd=tmp_path, env=env) == "order/17\n"
 
 
 def test_the_public_names_and_the_code_of_the_readme(env, tmp_path, cluster, name):
@@ -82,13 +108,12 @@ def test_the_public_names_and_the_code_of_the_readme(env, tmp_path, cluster, nam
 
 def test_the_commands_of_the_tutorial_print_what_it_shows(env, tmp_path):
     page, port = PAGE.read_text(), free_ports(1)
-    # The registries may be out of reach, so the fixture installs the wheel, and a link stands for the tarball.
-    assert f"pip install ./slct-{slct.__version__}-py3-none-any.whl pytest\n" in page
-    assert f"npm install ./slct-{slct.__version__}.tgz\n" in page
-    dev = "node_modules/.bin/slct", *re.search(r"^npx slct (dev.*)", page, re.MULTILINE)[1].split(), "--port", str(port)
+    # The registries may be out of reach, so the fixture installs the wheel.
+    assert f"pip install ./slct-{VERSION}-py3-none-manylinux_2_28_x86_64.whl pytest\n" in page
+    dev = *re.search(r"^\.venv/bin/(slct dev.*)", page, re.MULTILINE)[1].split(), "--port", str(port)
     url = f"http://127.0.0.1:{port}"
     env["SLCT_ENDPOINTS"] = url
-    with running(*dev, cwd=tmp_path, stdout=subprocess.PIPE) as node:
+    with running(*dev, cwd=tmp_path, env=env, stdout=subprocess.PIPE) as node:
         next(line for line in node.stdout if url in line)
         assert httpx.get(f"{url}/console", follow_redirects=True, trust_env=False).status_code == 200
         pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}

@@ -1,6 +1,8 @@
 /**
  * Keeps a node from beginning empty next to the backup of its lost data. It would execute finished work again.
  */
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { findAll } from "../../cluster/backup/find.js";
 import { BackupFolder } from "../../cluster/backup/folder.js";
 import type { NodeConfig } from "../../cluster/config.js";
@@ -61,6 +63,9 @@ export async function checkEmbedded({ dir, url, keyFile, isEmbeddedId }: Embedde
   });
   const others = found.filter(({ clusterId }) => isEmbeddedId(clusterId));
   if (others.length === 0 || others.some(({ clusterId }) => clusterId === identity?.clusterId)) return;
+  // Only the wheel for Python has its own Node.js, next to the folder dist, and it has no npx.
+  const isInWheel = fileURLToPath(import.meta.url).startsWith(join(dirname(process.execPath), "dist"));
+  const command = isInWheel ? "slct" : "npx slct";
   const commands = others
     .toSorted((a, b) => b.newest.timeMs - a.newest.timeMs)
     .slice(0, commandsMax)
@@ -68,7 +73,7 @@ export async function checkEmbedded({ dir, url, keyFile, isEmbeddedId }: Embedde
       const from = `--from ${quoted(url)}${found.length > 1 ? ` --from-cluster ${clusterId}` : ""}`;
       const key = keyFile ? ` --backup-key-file ${quoted(keyFile)}` : "";
       const age = others.length > 1 ? `  # last snapshot ${new Date(newest.timeMs).toISOString()}` : "";
-      return `  npx slct restore ${from}${key} --embedded ${quoted(dir)}${age}\n`;
+      return `  ${command} restore ${from}${key} --embedded ${quoted(dir)}${age}\n`;
     });
   throw new Error(
     `${store.url} has the backup of another folder, and this one lacks its runs. ` +

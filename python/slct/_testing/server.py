@@ -9,7 +9,8 @@ import threading
 from collections.abc import Sequence
 from pathlib import Path
 
-from .._command import find_installed
+import slct_command
+
 from .cluster import Cluster
 from .transports import Control
 
@@ -19,10 +20,7 @@ VARIABLE = "PYTEST_SLCT_COMMAND"
 START_MAX = 60
 STOP_MAX = 5
 
-_HELP = (
-    "Install Node.js 26 or newer, and the npm package slct from its tarball, in your project or with --global: "
-    f"`npm install --save-dev ./slct-VERSION.tgz`. Or set {VARIABLE} to the command."
-)
+_HELP = f"{slct_command.HELP}. Or set {VARIABLE} to the command."
 
 
 class ServerError(RuntimeError):
@@ -37,7 +35,7 @@ class Server:
     """
 
     def __init__(self, command: Sequence[str] | None = None, *, folders: Sequence[Path] = ()) -> None:
-        """Looks for `node_modules/.bin/slct` from the current folder and from `folders` upwards."""
+        """With the small wheel, it looks for `node_modules/.bin/slct` from here and from `folders` upwards."""
         command = [*(command or find_command(folders)), "dev", "--test"]
         env = {name: value for name, value in os.environ.items() if not name.startswith("SLCT_")}
         pipe = subprocess.PIPE
@@ -106,6 +104,6 @@ class Server:
 def find_command(folders: Sequence[Path]) -> list[str]:
     if given := os.environ.get(VARIABLE, "").strip():
         return [given] if os.path.isfile(given) else shlex.split(given, posix=os.name != "nt")
-    if found := find_installed(folders):
-        return [found]
+    if found := slct_command.find_command(folders):
+        return found
     raise ServerError(f"Tests of workflows need the command `slct`, which was not found. {_HELP}")

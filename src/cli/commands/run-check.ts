@@ -37,7 +37,7 @@ export function addCheck(run: Command): void {
     )
     .option(
       "--python <program>",
-      "the interpreter for a file that ends with .py (default: python3; on Windows: python)",
+      "the interpreter for a file that ends with .py (default: the wheel's, or python3; on Windows: python)",
     )
     .action(
       act(async ({ client, out, signal }, file, { type: types, python, ...flags }, command) => {
