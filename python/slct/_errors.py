@@ -55,6 +55,10 @@ class Failure(Exception):
     called. It keeps the public attributes that can be stored. They are stored in its details under the key
     `~attributes`, and converted by their hints in the class or its constructor. The failure of an activity keeps its
     class and its `details`, but no other attributes.
+
+    If another exception ends a step, the workflow gets a Failure that also has the classes of that exception, so
+    `except ConnectionError` catches it. It has the message, but none of the attributes. Its `code` is the name of the
+    class. From an activity, such an exception arrives as a plain Failure.
     """
 
     # The constructor of a subclass may set none of these.

@@ -266,7 +266,7 @@ def test_a_missing_attribute_of_the_failure_of_an_activity_names_its_cause(slct_
             return short.missing
 
     slct_cluster.worker(workflows=[pay], activities={"bank": [charge]})
-    with pytest.raises(slct.SlctError, match="A Failure keeps no attributes from an activity"):
+    with pytest.raises(slct.SlctError, match="none from an activity"):
         slct_cluster.client.start(pay).result()
 
 

@@ -6,7 +6,6 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { Json, ProblemOut } from "../../protocol/responses.js";
-import { isEncodedValue, type EncodedValue } from "../../protocol/encoded-values.js";
 import { errorClasses } from "./classes.js";
 import { readDetails, writeDetails } from "./details.js";
 import { Excerpt, wellFormed } from "./excerpt.js";
@@ -156,15 +155,15 @@ export function writeError(error: unknown, traceOf: Tracer = receivedTrace): Wri
 }
 
 const remoteTraces = new WeakMap<object, Trace>();
-/** The whole error, if the other program has encoded it. */
-const encodedErrors = new WeakMap<object, EncodedValue>();
+/** If the other program has encoded its error, these details are the whole error. */
+const remoteDetails = new WeakMap<object, Json>();
 
 /** Makes the error that code in another program has thrown. It is no Failure, so a step that throws it is retried. */
 export function remoteError(written: WrittenError): Error {
   const { message, code, cause } = written;
   const error = Object.assign(new Error(message, cause && { cause: readError(cause) }), code !== undefined && { code });
   remoteTraces.set(error, traceIn(written));
-  if (isEncodedValue(written.details)) encodedErrors.set(error, written.details);
+  if (written.details !== undefined) remoteDetails.set(error, written.details);
   return error;
 }
 
@@ -186,7 +185,7 @@ function write(thrown: unknown, excerpt: Excerpt, causesLeft: number, traceOf: T
   const { message, cause } = thrown as { message?: unknown; cause?: unknown };
   const code = codeOf(thrown);
   const isOwn = thrown instanceof Failure || thrown instanceof SlctError;
-  const details = isOwn ? written(thrown) : encodedErrors.get(thrown);
+  const details = isOwn ? written(thrown) : remoteDetails.get(thrown);
   const fields = isOwn ? ((thrown as Partial<Failure>).fields ?? {}) : fieldsOf(thrown, excerpt);
   const hasCause = cause !== undefined && cause !== null && causesLeft > 0;
   return present({

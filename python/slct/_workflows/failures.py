@@ -11,7 +11,8 @@ from .._encode import encode_with_forms
 from .._errors import Failure, SlctError, describe, main_error, trace_of
 from .._forms import revive
 from .._remote_errors import read_error, split_details
-from .._subclasses import class_named, name_of, with_attributes
+from .._request import given
+from .._subclasses import blank, class_named, mixed_class, name_of, with_attributes, write_classes
 from . import places
 from .wire import Wire
 
@@ -19,7 +20,7 @@ from .wire import Wire
 ERRORS_MAX = 2048
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
-_NO_ATTRIBUTE = ". A Failure keeps no attributes from an activity, and otherwise only public ones. Use its details"
+_NO_ATTRIBUTE = ". Only a subclass of Failure keeps its public attributes, and none from an activity. Use its details"
 
 
 class Interruption(str):
@@ -63,6 +64,11 @@ def write_error(error: BaseException) -> Wire:
     return wire if details is None else {**wire, "Details": details}
 
 
+def write_step_error(error: BaseException) -> Wire:
+    """The error of an attempt. If it ends the step, the workflow can catch it by its class."""
+    return write_error(error) | given(Details=write_classes(main_error(error)))
+
+
 def write_uncaught(error: BaseException) -> Wire:
     """The error with which workflow code has ended. It must be no bug."""
     wire, main = write_error(error), main_error(error)
@@ -74,17 +80,13 @@ def write_uncaught(error: BaseException) -> Wire:
 def read_failure(wire: Wire, causes: Sequence[str]) -> Failure:
     """A subclass is built without its constructor, which may take anything."""
     failure = plain = read_error(wire)
-    if (kind := class_named(wire.get("Class"))) is not None and not issubclass(kind, _GROUP):
-        failure = _builtin_base(kind).__new__(kind)
+    kind = mixed_class(wire.get("Details")) or class_named(wire.get("Class"))
+    if kind is not None and not issubclass(kind, _GROUP):
+        failure = blank(kind)
         failure.args, failure.__cause__ = plain.args, plain.__cause__
         vars(failure).update(vars(plain) | _read_attributes(kind, split_details(wire.get("Details"))[1]))
     vars(failure).update(_received=wire, _causes=causes)
     return failure.with_traceback(plain.__traceback__)
-
-
-def _builtin_base(kind: Any) -> Any:
-    """The class that lays out the instances, such as OSError. Only its `__new__` may make one."""
-    return kind if kind.__module__ == "builtins" else _builtin_base(kind.__base__)
 
 
 def add_causes(error: BaseException, causes: Sequence[str]) -> None:

@@ -15,7 +15,7 @@ from .._interceptors import AttemptCall, Hook, call_within
 from .._large import pack_result
 from .._request import given
 from .._threads import Threads, context_for_attempt, submitted
-from .failures import write_error
+from .failures import write_step_error
 from .mailbox import Mailbox
 from .step_context import StepContext, current_attempt
 from .step_definitions import Definition, StepCall
@@ -152,4 +152,4 @@ def _raised(error: BaseException, definition: Definition, step: StepContext) -> 
         where = step.attempt, definition.name, step.run_id
         log.info("Attempt %d of %s (%s) failed: %s: %s", *where, *describe(error), exc_info=error)
     is_final = isinstance(main, Failure) or is_listed(main, definition.never)
-    return given(Error=write_error(error), Final=is_final or None, RetryAfter=step._retry_after)
+    return given(Error=write_step_error(error), Final=is_final or None, RetryAfter=step._retry_after)
