@@ -80,8 +80,10 @@ class Attempt:
             self._has_beaten = True
             self._io.post(self._io.loop.call_later, HEARTBEAT_EVERY, self._send_heartbeat)
 
-    def publish(self, stream: str, value: Any) -> Future[None] | None:
+    def publish(self, stream: str, value: Any, *, with_result: bool = False) -> Future[None] | None:
         fields = b"," + self._fields({"Stream": stream, "Value": self._codecs.encode(value)}, "A published value has")
+        if with_result:
+            fields += b',"WithResult":true'
         stored: Future[None] | None = None
         with self._lock:
             self._unconfirmed_bytes += len(fields)

@@ -3,7 +3,6 @@
  *
  * They belong to a run and not to an execution: when the code of a run is replayed after a refusal, its steps continue.
  */
-import type { Json } from "../../../protocol/responses.js";
 import type { RunningData } from "../../../runs/format/run.js";
 import { restoreOf } from "../../../sdk/client/access.js";
 import type { Run } from "../../../sdk/interpreter/for-code.js";
@@ -204,7 +203,7 @@ class Publications {
   }
 
   add(
-    { Stream, Value = null, Confirm }: { readonly Stream: string; readonly Value?: Json; readonly Confirm?: boolean },
+    { Stream, Value = null, Confirm, WithResult = false }: AttemptMessage & { readonly Is: "publish" },
     { onStored, onRefused }: { readonly onStored: () => void; readonly onRefused: () => void },
   ): void {
     const text = JSON.stringify(Value);
@@ -220,7 +219,8 @@ class Publications {
       this.#onWeight(sign * weight);
     };
     const publish = async () => {
-      if (this.#refusal === undefined) await this.#step.publish(Stream, fromWire(Value), { buffered: !Confirm });
+      const options = { buffered: !Confirm, withResult: WithResult };
+      if (this.#refusal === undefined) await this.#step.publish(Stream, fromWire(Value), options);
     };
     weigh(1);
     this.done = this.done.then(async () => {

@@ -81,7 +81,7 @@ export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
   | Ended
   | { readonly Is: "heartbeat" }
   | { readonly Is: "returned" }
-  | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean }
+  | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean; readonly WithResult?: boolean }
 );
 
 /** Stands for a message of an attempt that does not fit its schema. */

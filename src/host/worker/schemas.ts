@@ -131,7 +131,7 @@ const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   ended: object({ N: count }, { Notes: record, Writes: text, Error: error, Final: flag, RetryAfter: ms }),
   heartbeat: object({ N: count }),
   returned: object({ N: count }),
-  publish: object({ N: count, Stream: text }, { Confirm: flag }),
+  publish: object({ N: count, Stream: text }, { Confirm: flag, WithResult: flag }),
   fields: object({ N: count }),
   evict: object({ Run: count }),
   stop: object({}, { Grace: ms }),
