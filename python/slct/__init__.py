@@ -61,6 +61,7 @@ from ._responses import (
     ChangedRuns,
     ChannelInfo,
     Dropped,
+    Items,
     Problem,
     Record,
     Repeated,
@@ -96,6 +97,7 @@ from ._workflows.definitions import Batch, Debounce, Limit, Schedule, Workflow, 
 from ._workflows.execution import Info
 from ._workflows.loops import Done, loop
 from ._workflows.maps import map
+from ._workflows.publishing import publish
 from ._workflows.selects import Request, free, idle, inbox, request, select
 from ._workflows.step_context import StepContext, current_step
 from ._workflows.step_definitions import Retry
@@ -126,6 +128,7 @@ __all__ = [
     "Finding",
     "Info",
     "Interceptor",
+    "Items",
     "Limit",
     "Message",
     "Need",
@@ -178,6 +181,7 @@ __all__ = [
     "now",
     "otherwise",
     "promise",
+    "publish",
     "random",
     "recv",
     "register_form",

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeAlias, 
 from ._codecs import Codecs
 from ._decode import decode, shown
 from ._encode import SPARSE, encode_with_forms
-from ._errors import SlctError
+from ._errors import Failure, SlctError
 from ._forms import is_encoded_for_channel, revive
+from ._hints import TypeForm
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
 from ._workflows.execution import branch_for, current, must_be_awaited
 
@@ -43,8 +44,15 @@ class Place:
     name: str
 
 
+class Selectable(Generic[Value]):
+    """A case, with the type that `value` has after its select.
+
+    That type always includes None. mypy joins several unions to one union, but two classes to `object`.
+    """
+
+
 @dataclass(frozen=True)
-class Case(Generic[Value]):
+class Case(Selectable[Value | None], Generic[Value]):
     """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` return one.
 
     A workflow also has the cases `inbox`, `request`, `call`, `result` and `idle`, and can await a case alone. Do not
@@ -72,7 +80,7 @@ class Case(Generic[Value]):
         return value
 
 
-Cases: TypeAlias = Case[Any] | Sequence[Case[Any] | None] | None
+Cases: TypeAlias = Selectable[T] | Sequence[Selectable[T] | None] | None
 """What a keyword of a select takes."""
 
 
@@ -92,7 +100,7 @@ class Received:
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Selected:
+class Selected(Generic[Value]):
     """The result of a select. `tag` is the keyword of the case that has fired.
 
     After a receive, `value` and `ok` are as in `Received`. After a send, a timer or `otherwise`, they are None and
@@ -100,10 +108,14 @@ class Selected:
     list of cases, `index` is the position in that list, and otherwise None.
 
     After a receive in a workflow, `sender` is the ID of the run that has sent the value, or None for a client.
+
+    For a type checker, `value` is None or the value of any of the cases. Narrow it with `is None`, `isinstance` or a
+    pattern such as `case slct.Selected("pay", str(card))`. That type holds if `ok` is true, so test `error` first if a
+    case is a call, a child or a promise.
     """
 
     tag: str
-    value: Any
+    value: Value
     ok: bool
     headers: Mapping[str, str] = field(default_factory=dict)
     index: int | None = None
@@ -119,6 +131,11 @@ class Selected:
             if arguments:
                 headers, index, sender = arguments
                 vars(self).update(headers=headers or {}, index=index, sender=sender)
+
+    @property
+    def error(self) -> Failure | None:
+        """The Failure of the call, the child or the promise that has fired, or None."""
+        return self.value if not self.ok and isinstance(self.value, Failure) else None
 
     @property
     def receiver(self) -> Case[str | None]:
@@ -159,7 +176,7 @@ class SelectedInWorkflow(Selected):
 
 
 @overload
-def recv(chan: str | None, returns: type[T]) -> Case[T]: ...
+def recv(chan: str | None, returns: TypeForm[T]) -> Case[T]: ...
 @overload
 def recv(chan: str | None, returns: Any = Any) -> Case[Any]: ...
 def recv(chan: str | None, returns: Any = Any) -> Case[Any]:
@@ -214,7 +231,7 @@ def otherwise() -> Case[None]:
     return Case("default")
 
 
-def named_cases(cases: Mapping[str, Cases]) -> list[NamedCase]:
+def named_cases(cases: Mapping[str, Cases[Any]]) -> list[NamedCase]:
     """The cases that are not None, in their order. The caller checks that they are cases."""
     named: list[NamedCase] = []
     for tag, one in cases.items():
@@ -223,7 +240,7 @@ def named_cases(cases: Mapping[str, Cases]) -> list[NamedCase]:
     return named
 
 
-def no_case_text(cases: Mapping[str, Cases]) -> str:
+def no_case_text(cases: Mapping[str, Cases[Any]]) -> str:
     if cases:
         return f"All cases of the select are left out ({', '.join(cases)}), so it would wait for ever"
     return "select takes cases as keywords: select(job=recv('jobs'), late=after(10))"

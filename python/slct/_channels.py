@@ -1,7 +1,7 @@
 """The calls about channels, selects and promises, without their I/O. They are the methods of both clients."""
 
 import math
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 
 from . import _cases
 from ._cases import Case, Cases, Received, Selected, named_cases, no_case_text, read_result, write_case
@@ -13,8 +13,12 @@ from ._request import Call, Duration, Namespace, Request, given, milliseconds, o
 from ._responses import ChannelInfo, read
 from ._takes import select_as_holder
 
+T = TypeVar("T")
 
-def select(namespace: Namespace, choice: Literal["random", "order"] = "random", /, **cases: Cases) -> Call[Selected]:
+
+def select(
+    namespace: Namespace, choice: Literal["random", "order"] = "random", /, **cases: Cases[T]
+) -> Call[Selected[T]]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
     A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.

@@ -14,6 +14,7 @@ from . import _background, _changes, _channels, _runs, _schedules, _takes
 from ._codec import Codec
 from ._codecs import Codecs
 from ._errors import SlctError
+from ._hints import TypeForm
 from ._interceptors import Hooks, Interceptor
 from ._receives import Receive, Receives
 from ._request import Call, Duration, NodeResponse, Request, drive, resume, seconds
@@ -22,7 +23,7 @@ from ._runs import ASK_SECONDS, Caller, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
 from ._transport import Transport
-from ._workflows.definitions import Workflow
+from ._workflows.definitions import Startable, Workflow
 from ._workflows.execution import refuse_in_workflow
 
 if TYPE_CHECKING:
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     Out = typing_extensions.TypeVar("Out", covariant=True, default=Any)
 
     class _Options(TypedDict, total=False):
+        if_ended: Literal["restart"] | None
         version: str | int | None
         start_at: datetime | None
         timeout: Duration | None
@@ -47,7 +49,6 @@ if TYPE_CHECKING:
         id: Required[str]
         inbox: Required[str]
         data: object
-        if_ended: Literal["restart"] | None
         request_id: str | None
 
 else:
@@ -196,17 +197,19 @@ class Client(BaseClient):
     if TYPE_CHECKING:
 
         @overload
-        def start(self, workflow: Workflow[In, T], input: In, **options: Unpack[_StartOptions]) -> "Run[T]": ...
+        def start(self, workflow: Startable[In, T], input: In, **options: Unpack[_StartOptions]) -> "Run[T]": ...
         @overload
-        def start(self, workflow: Workflow[None, T], **options: Unpack[_StartOptions]) -> "Run[T]": ...
+        def start(self, workflow: Startable[None, T], **options: Unpack[_StartOptions]) -> "Run[T]": ...
         @overload
         def start(self, workflow: str, input: object = None, **options: Unpack[_StartOptions]) -> "Run[Any]": ...
         def start(self, workflow: Any, input: Any = None, **options: Any) -> Any: ...
 
         @overload
-        def start_and_tell(self, workflow: Workflow[In, T], input: In, **options: Unpack[_TellOptions]) -> "Run[T]": ...
+        def start_and_tell(
+            self, workflow: Startable[In, T], input: In, **options: Unpack[_TellOptions]
+        ) -> "Run[T]": ...
         @overload
-        def start_and_tell(self, workflow: Workflow[None, T], **options: Unpack[_TellOptions]) -> "Run[T]": ...
+        def start_and_tell(self, workflow: Startable[None, T], **options: Unpack[_TellOptions]) -> "Run[T]": ...
         @overload
         def start_and_tell(
             self, workflow: str, input: object = None, **options: Unpack[_TellOptions]
@@ -240,7 +243,7 @@ class Client(BaseClient):
     remove_schedule = _blocking(_schedules.remove_schedule)
 
     @overload
-    def get_value(self, shown: object, returns: type[T]) -> T: ...
+    def get_value(self, shown: object, returns: TypeForm[T]) -> T: ...
     @overload
     def get_value(self, shown: object, returns: Any = Any) -> Any: ...
     def get_value(self, shown: object, returns: Any = Any) -> Any:
@@ -251,9 +254,18 @@ class Client(BaseClient):
         """
         return self._drive(_runs.read_value(self._namespace, shown, returns, "value"))
 
-    def run(self, id: str) -> "Run":
-        """Returns the handle of the run with this ID, such as `order/17`. It makes no request."""
-        return Run(self, id)
+    @overload
+    def run(self, id: str) -> "Run[Any]": ...
+    @overload
+    def run(self, id: Workflow[Any, T], key: str) -> "Run[T]": ...
+    def run(self, id: str | Workflow[Any, Any], key: str | None = None) -> "Run":
+        """Returns the handle of the run with this ID, such as `order/17`. It makes no request.
+
+        `client.run(order, "17")` names the same run by its workflow and its key. Its `result` then has the type that
+        the workflow returns.
+        """
+        found = _runs.find(id, key)
+        return Run(self, found.id, _returns=found.returns)
 
     def close(self) -> None:
         """Closes the idle connections."""
@@ -306,7 +318,7 @@ class Run(Generic[Out]):
         self,
         name: str,
         data: object,
-        returns: type[T],
+        returns: TypeForm[T],
         *,
         timeout: Duration | None = ASK_SECONDS,
         headers: Mapping[str, str] | None = None,
@@ -346,7 +358,7 @@ class Run(Generic[Out]):
         return self.client._drive(call)
 
     @overload
-    def vars(self, returns: type[T], *, until: Until = None, timeout: Duration | None = None) -> T: ...
+    def vars(self, returns: TypeForm[T], *, until: Until = None, timeout: Duration | None = None) -> T: ...
     @overload
     def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any: ...
     def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any:
@@ -360,7 +372,7 @@ class Run(Generic[Out]):
     @overload
     def result(self, *, timeout: Duration | None = None) -> Out: ...
     @overload
-    def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
+    def result(self, returns: TypeForm[T], *, timeout: Duration | None = None) -> T: ...
     @overload
     def result(self, returns: Any, *, timeout: Duration | None = None) -> Any: ...
     def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
@@ -373,6 +385,14 @@ class Run(Generic[Out]):
         """
         return self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout, self._returns))
 
+    @overload
+    def subscribe(
+        self, name: str, returns: TypeForm[T], *, from_: int = 0, run: str | None = None, follow: bool = True
+    ) -> Iterator[Published[T]]: ...
+    @overload
+    def subscribe(
+        self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
+    ) -> Iterator[Published[Any]]: ...
     def subscribe(
         self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
     ) -> Iterator[Published[Any]]:
@@ -442,10 +462,10 @@ class AsyncClient(BaseClient):
 
         @overload
         async def start(
-            self, workflow: Workflow[In, T], input: In, **options: Unpack[_StartOptions]
+            self, workflow: Startable[In, T], input: In, **options: Unpack[_StartOptions]
         ) -> "AsyncRun[T]": ...
         @overload
-        async def start(self, workflow: Workflow[None, T], **options: Unpack[_StartOptions]) -> "AsyncRun[T]": ...
+        async def start(self, workflow: Startable[None, T], **options: Unpack[_StartOptions]) -> "AsyncRun[T]": ...
         @overload
         async def start(
             self, workflow: str, input: object = None, **options: Unpack[_StartOptions]
@@ -454,11 +474,11 @@ class AsyncClient(BaseClient):
 
         @overload
         async def start_and_tell(
-            self, workflow: Workflow[In, T], input: In, **options: Unpack[_TellOptions]
+            self, workflow: Startable[In, T], input: In, **options: Unpack[_TellOptions]
         ) -> "AsyncRun[T]": ...
         @overload
         async def start_and_tell(
-            self, workflow: Workflow[None, T], **options: Unpack[_TellOptions]
+            self, workflow: Startable[None, T], **options: Unpack[_TellOptions]
         ) -> "AsyncRun[T]": ...
         @overload
         async def start_and_tell(
@@ -493,16 +513,21 @@ class AsyncClient(BaseClient):
     remove_schedule = _async(_schedules.remove_schedule)
 
     @overload
-    async def get_value(self, shown: object, returns: type[T]) -> T: ...
+    async def get_value(self, shown: object, returns: TypeForm[T]) -> T: ...
     @overload
     async def get_value(self, shown: object, returns: Any = Any) -> Any: ...
     async def get_value(self, shown: object, returns: Any = Any) -> Any:
         """As `Client.get_value`."""
         return await self._drive(_runs.read_value(self._namespace, shown, returns, "value"))
 
-    def run(self, id: str) -> "AsyncRun":
-        """The handle of the run with this ID, such as `order/17`. It makes no request."""
-        return AsyncRun(self, id)
+    @overload
+    def run(self, id: str) -> "AsyncRun[Any]": ...
+    @overload
+    def run(self, id: Workflow[Any, T], key: str) -> "AsyncRun[T]": ...
+    def run(self, id: str | Workflow[Any, Any], key: str | None = None) -> "AsyncRun":
+        """As `Client.run`."""
+        found = _runs.find(id, key)
+        return AsyncRun(self, found.id, _returns=found.returns)
 
     async def aclose(self) -> None:
         """Closes the idle connections."""
@@ -548,7 +573,7 @@ class AsyncRun(Generic[Out]):
         self,
         name: str,
         data: object,
-        returns: type[T],
+        returns: TypeForm[T],
         *,
         timeout: Duration | None = ASK_SECONDS,
         headers: Mapping[str, str] | None = None,
@@ -581,7 +606,7 @@ class AsyncRun(Generic[Out]):
         return await self.client._drive(call)
 
     @overload
-    async def vars(self, returns: type[T], *, until: Until = None, timeout: Duration | None = None) -> T: ...
+    async def vars(self, returns: TypeForm[T], *, until: Until = None, timeout: Duration | None = None) -> T: ...
     @overload
     async def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any: ...
     async def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any:
@@ -591,13 +616,21 @@ class AsyncRun(Generic[Out]):
     @overload
     async def result(self, *, timeout: Duration | None = None) -> Out: ...
     @overload
-    async def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
+    async def result(self, returns: TypeForm[T], *, timeout: Duration | None = None) -> T: ...
     @overload
     async def result(self, returns: Any, *, timeout: Duration | None = None) -> Any: ...
     async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
         """As `Run.result`."""
         return await self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout, self._returns))
 
+    @overload
+    def subscribe(
+        self, name: str, returns: TypeForm[T], *, from_: int = 0, run: str | None = None, follow: bool = True
+    ) -> AsyncIterator[Published[T]]: ...
+    @overload
+    def subscribe(
+        self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
+    ) -> AsyncIterator[Published[Any]]: ...
     async def subscribe(
         self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
     ) -> AsyncIterator[Published[Any]]:

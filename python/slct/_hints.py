@@ -6,7 +6,13 @@ import types
 import typing
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Annotated, Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
+from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
+
+# Unlike `type[T]`, it takes any hint, such as `Order | None` (PEP 747).
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm as TypeForm
+else:
+    TypeForm = type
 
 _CACHED_HINTS_MAX = 4096
 _QUALIFIERS = ("Required", "NotRequired", "ReadOnly", "Final")

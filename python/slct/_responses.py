@@ -44,8 +44,21 @@ class Attempt:
 
 
 @dataclass(frozen=True)
+class Items:
+    """The counts of a map. An item that is in none of the last three has not begun, or was stopped."""
+
+    total: int
+    completed: int
+    failed: int
+    running: int
+
+
+@dataclass(frozen=True)
 class Record:
-    """One entry of a timeline, such as a step, a wait or a child. `op` identifies it in a repair or a fork."""
+    """One entry of a timeline, such as a step, a wait or a child. `op` identifies it in a repair or a fork.
+
+    A record of the kind `map` has its counts in `items`.
+    """
 
     op: str
     kind: str
@@ -66,6 +79,7 @@ class Record:
     reason: str | None = None
     step: str | None = None
     code_version: str | None = None
+    items: Items | None = None
 
 
 @dataclass(frozen=True)
@@ -252,6 +266,8 @@ def _member(name: str, value: Any, namespace: Namespace) -> Any:
         return _EPOCH + timedelta(milliseconds=min(value, latest // timedelta(milliseconds=1)))
     if name == "settled":
         return read(Record, value, namespace)
+    if name == "items":
+        return read(Items, value, namespace)
     if name == "problem":
         return read(Problem, value, namespace)
     if name in ("message", "reason", "paused_reason"):

@@ -67,6 +67,7 @@ def start(
     input: object = None,
     *,
     id: str | None = None,
+    if_ended: Literal["restart"] | None = None,
     version: str | int | None = None,
     activity: str | None = None,
     start_at: datetime | None = None,
@@ -82,6 +83,8 @@ def start(
     Args:
         workflow: A name, or a workflow of this program, which also gives the version and the type of the result.
         id: The key of the run. The default is a random one.
+        if_ended: With `"restart"`, an ended run with this key is deleted, and a new one starts. An open run stays as it
+            is. A run with a failed compensation raises `owed`.
         version: The version of the workflow. For a name, the default is the newest one that the first worker has.
         activity: Starts a task of this activity. `workflow` is then its queue.
         start_at: The run begins at this time.
@@ -95,7 +98,7 @@ def start(
     path, sending = caller.path("run", run_id), Sending(caller, run_id)
     with caller.intercept("start", run_id, input, headers) as sent:
         options = _start_options(version, start_at, timeout, labels, priority, _headers(caller.codecs, sent))
-        body = options | given(Activity=activity)
+        body = options | given(Activity=activity, IfEnded=if_ended)
         body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"), is_input=True)
         try:
             response = yield from sending.send(Request("PUT", path, body=body))
@@ -196,6 +199,15 @@ def add_event(
     yield from start_and_tell(
         caller, name, id=key, inbox="event", data=event, if_ended="restart", headers=headers, request_id=request_id
     )
+
+
+def find(id: str | Workflow[Any, Any], key: str | None) -> Started:
+    """Reads the arguments of `client.run`."""
+    if isinstance(id, Workflow) == (key is None):
+        raise TypeError('run takes a workflow and a key, as in run(order, "17"), or a whole ID, as in run("order/17")')
+    if not isinstance(id, Workflow):
+        return Started(id, False)
+    return Started(f"{id.name}/{key}", False, id.returns)
 
 
 def _target(workflow: str | Workflow[Any, Any], version: str | int | None) -> tuple[str, str | int | None, Any]:

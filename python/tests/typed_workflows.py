@@ -2,7 +2,7 @@
 
 import asyncio
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from typing_extensions import assert_type
 
@@ -59,7 +59,9 @@ async def checkout(order: Order) -> str:
     assert_type(await (await slct.spawn(report)).result(), list[str])
     assert_type(await (await slct.promise(bool)), bool)
     assert_type(await slct.loop(count, 0), str)
-    await slct.map(charge, [order])
+    assert_type(await slct.map(charge, [order]), list[int])
+    assert_type(await slct.map(Bank().pay, [1]), list[bool])
+    await slct.map(charge, [5])  # type: ignore[arg-type]
     assert_type(await slct.map(resize, [1]), list[str])
     slct.defer(charge, order)
     await charge("order")  # type: ignore[call-overload]
@@ -93,3 +95,35 @@ async def computed(fleets: list[str], may_tip: bool) -> None:
     r = await slct.select(fleet=[slct.send(name, 1) for name in fleets], tip=slct.inbox("tip") if may_tip else None)
     assert_type(r.index, int | None)
     await slct.select(tip=may_tip and slct.inbox("tip"))  # type: ignore[arg-type]
+
+
+async def hints(run: slct.Run, other: slct.AsyncRun) -> None:
+    assert_type(await slct.inbox("order", Order | None), Order | None)
+    assert_type(await slct.recv("votes", Literal["yes", "no"]), Literal["yes", "no"])
+    assert_type(await slct.call("find", returns=Order | str), Order | str)
+    assert_type(await slct.inbox("any"), Any)
+    assert_type(run.result(Order | None), Order | None)
+    assert_type(next(run.subscribe("text", str)).value, str)
+    assert_type((await anext(other.subscribe("text", str))).value, str)
+
+
+async def selects(client: slct.Client, other: slct.AsyncClient) -> None:
+    assert_type((await slct.select(a=slct.inbox("a", Order), late=slct.after(1))).value, Order | None)
+    r = await slct.select(a=slct.inbox("a", Order), b=[slct.recv("b", int)], c=slct.call(plain, 1), d=slct.after(1))
+    assert_type(r.value, Order | int | str | None)
+    assert_type(r.error, slct.Failure | None)
+    match r:
+        case slct.Selected("a", Order() as order):
+            assert_type(order, Order)
+    assert_type(client.select(a=slct.recv("a", Order), b=slct.take("b")).value, Order | slct.Place | None)
+    assert_type((await other.select(a=slct.recv("a", Order), late=slct.after(1))).value, Order | None)
+
+
+async def handles(client: slct.Client, other: slct.AsyncClient) -> None:
+    assert_type(client.run(checkout, "17").result(), str)
+    assert_type(await other.run(report, "17").result(), list[str])
+    assert_type(client.start(report, id="17", if_ended="restart").result(), list[str])
+    assert_type(client.run("checkout/17").result(), Any)
+    client.run(checkout)  # type: ignore[call-overload]
+    workflows = [checkout, report, plain]
+    slct.Worker(client, workflows=workflows)

@@ -33,6 +33,7 @@ SECTIONS = {
         "steps",
         "step_context",
         "context",
+        "publishing",
         "execution",
         "blocking",
     ],
@@ -59,7 +60,7 @@ ALIASES = {
 }
 """Types that signatures use, but that the package does not export."""
 
-INTERNAL = {"declare", "declaration", "arguments", "returns", "get_response", "stream_response"}
+INTERNAL = {"declare", "declaration", "arguments", "returns", "result_hint", "get_response", "stream_response"}
 """Methods that only the package or the OpenAI Agents SDK calls."""
 
 

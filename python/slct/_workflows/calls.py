@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any, Generic, TypedDict, TypeVar, overload
 from .._cases import Case
 from .._encode import encode, encode_with_forms
 from .._errors import Failure
+from .._hints import TypeForm
 from .._large import pack
 from .._request import Duration, given, instant, milliseconds
 from .accepted import read_result
-from .definitions import Workflow
+from .definitions import Startable, Workflow
 from .execution import branch_for
 from .failures import write_error
 from .step_definitions import Retry, write_retry
@@ -66,7 +67,7 @@ class Child(Generic[T]):
 
     @overload
     def ask(
-        self, name: str, data: object, returns: type[Answer], *, wait: Duration | None = None
+        self, name: str, data: object, returns: TypeForm[Answer], *, wait: Duration | None = None
     ) -> Awaitable[Answer]: ...
     @overload
     def ask(
@@ -89,11 +90,11 @@ class Promise(Case[T]):
 
 
 @overload
-def call(target: Workflow[In, T], input: In, **options: "Unpack[CallOptions]") -> Case[T]: ...
+def call(target: Startable[In, T], input: In, **options: "Unpack[CallOptions]") -> Case[T]: ...
 @overload
-def call(target: Workflow[None, T], **options: "Unpack[CallOptions]") -> Case[T]: ...
+def call(target: Startable[None, T], **options: "Unpack[CallOptions]") -> Case[T]: ...
 @overload
-def call(target: str, input: object = None, *, returns: type[T], **options: "Unpack[CallOptions]") -> Case[T]: ...
+def call(target: str, input: object = None, *, returns: TypeForm[T], **options: "Unpack[CallOptions]") -> Case[T]: ...
 @overload
 def call(target: str, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Case[Any]: ...
 def call(target: Any, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Case[Any]:
@@ -118,12 +119,12 @@ def call(target: Any, input: object = None, *, returns: Any = Any, **options: "U
 
 
 @overload
-def spawn(target: Workflow[In, T], input: In, **options: "Unpack[CallOptions]") -> Awaitable[Child[T]]: ...
+def spawn(target: Startable[In, T], input: In, **options: "Unpack[CallOptions]") -> Awaitable[Child[T]]: ...
 @overload
-def spawn(target: Workflow[None, T], **options: "Unpack[CallOptions]") -> Awaitable[Child[T]]: ...
+def spawn(target: Startable[None, T], **options: "Unpack[CallOptions]") -> Awaitable[Child[T]]: ...
 @overload
 def spawn(
-    target: str, input: object = None, *, returns: type[T], **options: "Unpack[CallOptions]"
+    target: str, input: object = None, *, returns: TypeForm[T], **options: "Unpack[CallOptions]"
 ) -> Awaitable[Child[T]]: ...
 @overload
 def spawn(
@@ -136,7 +137,7 @@ def spawn(target: Any, input: object = None, *, returns: Any = Any, **options: "
 
 
 def _returns(target: object, returns: Any) -> Any:
-    return target.returns if isinstance(target, Workflow) and returns is Any else returns
+    return target.result_hint if isinstance(target, Workflow) and returns is Any else returns
 
 
 def _write_start(target: object, input: object, options: CallOptions) -> Wire:
@@ -174,7 +175,7 @@ def _write_start(target: object, input: object, options: CallOptions) -> Wire:
 
 
 @overload
-def result(id: str, returns: type[T]) -> Case[T]: ...
+def result(id: str, returns: TypeForm[T]) -> Case[T]: ...
 @overload
 def result(id: str, returns: Any = Any) -> Case[Any]: ...
 def result(id: str, returns: Any = Any) -> Case[Any]:
@@ -190,7 +191,7 @@ def tell(id: str, inbox: str, data: object = None) -> Awaitable[None]:
 
 
 @overload
-def ask(id: str, name: str, data: object, returns: type[T], *, wait: Duration | None = None) -> Awaitable[T]: ...
+def ask(id: str, name: str, data: object, returns: TypeForm[T], *, wait: Duration | None = None) -> Awaitable[T]: ...
 @overload
 def ask(
     id: str, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None
@@ -210,7 +211,7 @@ def cancel(id: str, reason: object = None) -> Awaitable[None]:
 
 
 @overload
-def promise(returns: type[T]) -> Awaitable[Promise[T]]: ...
+def promise(returns: TypeForm[T]) -> Awaitable[Promise[T]]: ...
 @overload
 def promise(returns: Any = Any) -> Awaitable[Promise[Any]]: ...
 def promise(returns: Any = Any) -> Any:

@@ -18,6 +18,10 @@ from .wire import Wire
 
 In = TypeVar("In")
 Out = TypeVar("Out")
+Given = TypeVar("Given", contravariant=True)
+# mypy takes a list of different workflows for a list of workflows only if both types are covariant.
+Accepted = TypeVar("Accepted", covariant=True)
+Returned = TypeVar("Returned", covariant=True)
 
 
 @dataclass(frozen=True)
@@ -48,8 +52,17 @@ Limits: TypeAlias = int | str | Limit | Sequence[int | str | Limit] | None
 """A number of runs, a rate such as `"100/15m"`, a `Limit`, or a list of these."""
 
 
-class Workflow(Generic[In, Out]):
+class Startable(Protocol[Given, Returned]):
+    """A `Workflow`, in the form in which a type checker compares its input with that of a start."""
+
+    @property
+    def _typed(self) -> Callable[[Given], Returned]: ...
+
+
+class Workflow(Generic[Accepted, Returned]):
     """The result of `@slct.workflow`. Give it to a worker, to `client.start` or to `slct.call`."""
+
+    _typed: Callable[[Accepted], Returned]
 
     def __init__(
         self, function: Callable[..., Any], name: str, version: str, options: Wire, *, protects_results: bool = False
@@ -81,11 +94,7 @@ class Workflow(Generic[In, Out]):
 
     @functools.cached_property
     def result_hint(self) -> Any:
-        """A worker needs no return hint, so that may name a class which only type checkers import."""
-        try:
-            return self.returns
-        except TypeError:
-            return Any
+        return result_hint_of(self.function, signature_of(self.function).return_annotation)
 
     @functools.cached_property
     def _accepts(self) -> Any:
@@ -137,6 +146,14 @@ def hint_of(function: Callable[..., Any], written: Any) -> Any:
         return Any if written is inspect.Parameter.empty else resolve_hint(written, function, {})
     except NameError as error:
         raise TypeError(f"The type hints of {function!r} must be known in its module: {error}") from None
+
+
+def result_hint_of(function: Callable[..., Any], written: Any) -> Any:
+    """A stored result has its type, so a return hint may name a class which only type checkers import."""
+    try:
+        return hint_of(function, written)
+    except TypeError:
+        return Any
 
 
 def need_workflows() -> None:

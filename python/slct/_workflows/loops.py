@@ -13,7 +13,7 @@ from .._hints import form_of
 from .._large import INLINE_STATE_BYTES_MAX, pack
 from .accepted import read_result
 from .blocking import invoke
-from .definitions import hint_of
+from .definitions import hint_of, result_hint_of
 from .endings import settled
 from .execution import Branch, Held, Operation, Scope, branch_for
 from .failures import causes_of, read_failure
@@ -68,7 +68,7 @@ class _Loop:
             branch_for("slct.loop").execution, body, outer_changes(body, is_repeated=True), "The body of a loop"
         )
         self.state_hint = hint_of(body, next(iter(signature.parameters.values())).annotation)
-        self._result_hint = _result_hint(hint_of(body, signature.return_annotation))
+        self._result_hint = _result_hint(result_hint_of(body, signature.return_annotation))
         # A replay skips iterations, so it can only know that a cancellation came before the event of the loop.
         self._cancellation: asyncio.CancelledError | None = None
 

@@ -21,6 +21,7 @@ from .._cases import (
 from .._decode import decode
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
+from .._hints import TypeForm
 from .._large import pack
 from .._request import Duration, Namespace, milliseconds, seconds
 from .accepted import read_result, read_sent
@@ -67,7 +68,7 @@ class Request(Taken, Generic[T]):
 
 
 @overload
-def inbox(name: str, returns: type[T]) -> Case[T]: ...
+def inbox(name: str, returns: TypeForm[T]) -> Case[T]: ...
 @overload
 def inbox(name: str, returns: Any = Any) -> Case[Any]: ...
 def inbox(name: str, returns: Any = Any) -> Case[Any]:
@@ -86,7 +87,7 @@ def inbox(name: str, returns: Any = Any) -> Case[Any]:
 
 
 @overload
-def request(name: str, returns: type[T]) -> Case[Request[T]]: ...
+def request(name: str, returns: TypeForm[T]) -> Case[Request[T]]: ...
 @overload
 def request(name: str, returns: Any = Any) -> Case[Request[Any]]: ...
 def request(name: str, returns: Any = Any) -> Case[Request[Any]]:
@@ -107,11 +108,11 @@ def idle(duration: Duration) -> Case[None]:
     )
 
 
-def select(choice: Literal["random", "order"] = "random", /, **cases: Cases) -> Pending[Selected]:
+def select(choice: Literal["random", "order"] = "random", /, **cases: Cases[T]) -> Pending[Selected[T]]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
     A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.
-    For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.
+    For a call, a child or a promise that has failed, `ok` is false, and `error` and `value` are the Failure.
 
     A signal or a request that does not fit its type is refused, and the select waits for the next one. For such a value
     of a channel, the select raises `invalid_value`. A step cannot be a case, so race it with `asyncio.wait` or

@@ -13,7 +13,7 @@ from .._large import Large, write_lost
 from .._request import Duration, given, milliseconds
 from .._scalars import INTEGER_MAX
 from .arguments import Arguments
-from .definitions import hint_of
+from .definitions import result_hint_of
 from .plain_data import Copy, is_global
 from .tool_context import ToolContext
 from .wire import Wire
@@ -76,6 +76,8 @@ class Definition:
         self.function = function
         self.name = name
         self.is_async = is_async(function)
+        # A plain decorator hides the `async def` below it.
+        self.wraps_async = is_async(inspect.unwrap(function))
         self.command = {"Name": name, **given(Options=given(retry=write_retry(retry)) | times or None)}
         self.never = _never(retry or Retry())
 
@@ -86,7 +88,7 @@ class Definition:
         except ValueError:
             # Some functions in C have no signature.
             return Any
-        return hint_of(self.function, written)
+        return result_hint_of(self.function, written)
 
     @functools.cached_property
     def parameters(self) -> inspect.Signature | None:

@@ -3,9 +3,11 @@
 import asyncio
 import copy
 import functools
+import inspect
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
+from types import FunctionType
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
 from .._forms import Form
 from .._request import Duration, given, milliseconds
@@ -53,7 +55,7 @@ class Step(Generic[P, R]):
         if branch is None:
             refuse_handed_step(definition.name)
             return definition.function(*self._bound, *args, **kwargs)
-        if definition.is_async:
+        if definition.is_async or (definition.wraps_async and not can_block()):
             return self._in_workflow(branch, args, kwargs)
         if not can_block():
             name = definition.name
@@ -70,7 +72,7 @@ class Step(Generic[P, R]):
             return self._in_workflow(branch, args, kwargs)
         refuse_handed_step(self._definition.name)
         call = functools.partial(self._definition.function, *self._bound, *args, **kwargs)
-        return call() if self._definition.is_async else asyncio.to_thread(call)
+        return call() if self._definition.is_async else _call_in_thread(call)
 
     @overload
     def __get__(self, instance: None, owner: type | None = None) -> "Step[P, R]": ...
@@ -82,6 +84,13 @@ class Step(Generic[P, R]):
         method: Any = copy.copy(self)
         method._bound, method.__wrapped__ = (instance,), functools.partial(self._definition.function, instance)
         return method
+
+    if not TYPE_CHECKING:
+
+        @property
+        def __class__(self) -> type:
+            """A model of pydantic takes any attribute but a function for a field."""
+            return FunctionType if inspect.isfunction(self._definition.function) else Step
 
     def __copy__(self) -> "Step[P, R]":
         twin = object.__new__(type(self))
@@ -120,6 +129,11 @@ class Step(Generic[P, R]):
             if not branch.execution.is_replay:
                 branch.execution.refuse(f"The step {self._definition.name} cannot take these arguments: {error}")
             return args, kwargs
+
+
+async def _call_in_thread(call: Callable[[], Any]) -> Any:
+    result = await asyncio.to_thread(call)
+    return await result if inspect.iscoroutine(result) else result
 
 
 def _refuse_iterators(branch: Branch, step: str, arguments: object) -> None:
@@ -162,9 +176,22 @@ def _needed_of(result: Any, call: StepCall) -> Any:
 
 
 class _Decorator(Protocol):
+    @overload
+    def __call__(self, function: Callable[P, Coroutine[Any, Any, T]], /) -> Step[P, Pending[T]]: ...
+    @overload
     def __call__(self, function: Callable[P, T], /) -> Step[P, T]: ...
 
 
+@overload
+def step(
+    function: Callable[P, Coroutine[Any, Any, T]],
+    /,
+    *,
+    name: str | None = None,
+    retry: Retry | None = None,
+    timeout: Duration | None = None,
+    heartbeat: Duration | None = None,
+) -> Step[P, Pending[T]]: ...
 @overload
 def step(
     function: Callable[P, T],
@@ -193,6 +220,9 @@ def step(
     heartbeat: Duration | None = None,
 ) -> Any:
     """Makes a step of a function. A run stores its result, and the return hint converts one of another type.
+
+    A return hint that only type checkers can resolve, as under `TYPE_CHECKING`, converts nothing. An `async def` below
+    a plain decorator is awaited like any other, if that decorator uses `functools.wraps`.
 
     A step can be a method. An `async def` runs in the event loop of your program, and a `def` runs in a thread. A step
     does not see the context variables of the workflow, so pass their values as arguments. Steps, activities and

@@ -65,7 +65,7 @@ class Offer:
     async def _await_receipt(self, value: str, receiver: slct.Case[str | None]) -> None:
         due_ms = round((slct.now().timestamp() + self.statement["time"]) * 1000)
         receipt = await slct.select(receiver=receiver, late=slct.after(self.statement["time"]))
-        party = (receipt.value or "client") if receipt.ok else receipt.value.code
+        party = receipt.error.code if receipt.error else receipt.value or "client"
         self.report("receipt", value=value, dueMs=due_ms, party=None if receipt.tag == "late" else party)
 
     async def _in_one_select(self, cases: dict[str, Json]) -> slct.Selected | None:

@@ -1,0 +1,48 @@
+"""`slct.publish`: a hidden step whose value is stored in the same write as its result."""
+
+from typing import Any
+
+from .._encode import encode_with_forms
+from .._errors import SlctError
+from .._forms import to_json
+from .execution import current
+from .step_context import current_step
+from .steps import step
+from .waits import Pending
+
+# The service stores 512 Ki characters for a value. A codec makes it up to a third longer.
+VALUE_BYTES_MAX = 256 * 1024
+
+
+def publish(stream: str, value: object) -> Pending[None]:
+    """Appends a value to a stream of the run, for `run.subscribe`. Await it.
+
+    The stream gets the value exactly once, even after a crash or a replay. If a retry or a reset goes back before this
+    call, the value is published again, and supersedes the earlier one.
+
+    It counts as a step that the timeline hides. So it costs a write, and a new call needs a new version of the
+    workflow. A value that cannot be stored, or that has more than 256 KiB of JSON, pauses the run.
+    """
+    if current.get() is None:
+        raise RuntimeError("slct.publish works only in workflow code. A step has slct.current_step().publish")
+    if not isinstance(stream, str) or not stream:
+        raise TypeError(f"slct.publish takes the name of a stream, and then the value: {stream!r}")
+    written = encode_with_forms(value, "value")
+    if (size := len(to_json(written))) > VALUE_BYTES_MAX:
+        raise SlctError("too_large", f"A published value has {size} bytes, and the limit is {VALUE_BYTES_MAX}")
+    return _publish(stream, _Written(written))
+
+
+class _Written:
+    """It is no plain data, so a replay does not compare it, and new code can publish another text."""
+
+    def __init__(self, value: Any) -> None:
+        self.value = value
+
+
+@step(name="slct.publish")
+async def _publish(stream: str, written: _Written) -> None:
+    attempt = current_step()
+    attempt._note({"hidden": True})
+    if attempt._outlet is not None:
+        attempt._outlet.publish(stream, written.value, with_result=True)
