@@ -1,15 +1,11 @@
-"""Calls the function of an activity: a `def` in a thread, an `async def` in the event loop of the program."""
+"""An activity: the parameters of its function, and the outcome of an attempt."""
 
-import asyncio
-import contextvars
-import decimal
 import functools
 import inspect
 import logging
 import sys
 import typing
-from collections.abc import Callable, Coroutine, Sequence
-from concurrent.futures import Future
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from types import SimpleNamespace, UnionType
 from typing import Any
@@ -21,9 +17,9 @@ from ._forms import plain
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack_result
 from ._request import given
+from ._runner import Job
 from ._subclasses import name_of
 from ._task import Task
-from ._threads import Threads, context_for_attempt
 
 log = logging.getLogger("slct.worker")
 
@@ -74,6 +70,10 @@ class Activity:
                 check_readable(self.accepts)
         except TypeError as error:
             raise TypeError(f"{self._function!r} can get no input: {error}") from None
+
+    def job(self, input: Any, task: Task, on_end: Callable[[Outcome], object]) -> Job[Outcome]:
+        code, raised = functools.partial(self.call, input, task), functools.partial(_raised, task)
+        return Job(code, self.is_async, task._cancelled, _returned, raised, on_end)
 
     def call(self, input: Any, task: Task) -> Any:
         if not self._hooks:
@@ -168,102 +168,13 @@ def _read_input(input: Any, hint: Any) -> Any:
         raise Failure(error.message, error.code, error.details) from None
 
 
-class Execution:
-    """One call of a function. `begun` is done when its code runs, and `ended` has its outcome when it has returned."""
-
-    def __init__(self, activity: Activity, input: Any, task: Task, loop: asyncio.AbstractEventLoop) -> None:
-        self.begun: Future[None] = Future()
-        self.begun.set_running_or_notify_cancel()
-        self._is_async = activity.is_async
-        self.ended: Future[Outcome] = Future()
-        self.ended.set_running_or_notify_cancel()
-        self._call = functools.partial(activity.call, input, task)
-        self._task = task
-        self._loop = loop
-        self._awaiting: asyncio.Task[Outcome | BaseException] | None = None
-
-    def run(self, on_return: Callable[[], object] = lambda: None) -> None:
-        """A coroutine goes on in the event loop, also one that a plain decorator has hidden."""
-        if not self._is_async:
-            self.begun.set_result(None)
-        try:
-            output = self._call()
-            outcome = None if inspect.iscoroutine(output) else _returned(output)
-        except BaseException as error:
-            outcome = _raised(error, self._task)
-        on_return()
-        if outcome is None:
-            self._loop.call_soon_threadsafe(self._begin, output)
-        else:
-            self.ended.set_result(outcome)
-
-    def interrupt(self) -> None:
-        """Cancels a coroutine. `task.cancelled` must be true by now."""
-        if (awaiting := self._awaiting) is not None and not self._loop.is_closed():
-            self._loop.call_soon_threadsafe(awaiting.cancel)
-
-    def _begin(self, coroutine: Coroutine[Any, Any, Any]) -> None:
-        # Only a program that cancels all tasks, as `asyncio.run` does at its end, reaches this one. That tells its
-        # cancellation from a CancelledError of the activity itself, which must count as an attempt.
-        witness = self._loop.create_task(asyncio.Event().wait())
-
-        def end(awaiting: "asyncio.Task[Outcome | BaseException]") -> None:
-            coroutine.close()
-            result = asyncio.CancelledError() if awaiting.cancelled() else awaiting.result()
-            if isinstance(result, BaseException):
-                is_interrupted = witness.cancelled() and not isinstance(main_error(result), Failure)
-                result = RELEASED if is_interrupted else _raised(result, self._task)
-            witness.cancel()
-            self.ended.set_result(result)
-
-        self._awaiting = self._loop.create_task(_await(coroutine))
-        self._awaiting.add_done_callback(end)
-        if self._is_async:
-            # The loop calls this after the first step of the coroutine.
-            self._loop.call_soon(self.begun.set_result, None)
-        if self._task.cancelled:
-            self._awaiting.cancel()
-
-
-async def _await(coroutine: Coroutine[Any, Any, Any]) -> Outcome | BaseException:
-    """It returns the error, because a task that raises SystemExit ends the event loop."""
-    try:
-        return _returned(await coroutine)
-    except BaseException as error:
-        return error
-
-
-class Runner:
-    """Make it in the event loop of the program, whose context variables the coroutines of activities then see."""
-
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._loop = loop
-        self._context = contextvars.copy_context()
-        self._decimal_context = decimal.getcontext().copy()
-        self._threads = Threads("slct-activity")
-
-    def start(self, activity: Activity, input: Any, task: Task) -> Execution:
-        execution = Execution(activity, input, task, self._loop)
-        if activity.is_async:
-            self._loop.call_soon_threadsafe(execution.run, context=context_for_attempt(self._context))
-        else:
-            self._threads.start(functools.partial(self._run_in_thread, execution))
-        return execution
-
-    def _run_in_thread(self, execution: Execution, on_return: Callable[[], object]) -> None:
-        """A new thread would round by the defaults of Python, and not as the program does."""
-        with decimal.localcontext(self._decimal_context):
-            execution.run(on_return)
-
-    def close(self) -> None:
-        self._threads.close()
-
-
 def _returned(output: object) -> Outcome:
     return Outcome("complete", {"Output": pack_result(output, "result", "The result")})
 
 
-def _raised(error: BaseException, task: Task) -> Outcome:
+def _raised(task: Task, error: BaseException, is_interrupted: bool) -> Outcome:
+    if is_interrupted and not isinstance(main_error(error), Failure):
+        return RELEASED
     code, message = describe(error)
     trace = trace_of(error)
     if not task.cancelled:

@@ -23,9 +23,12 @@ _forking = threading.local()
 class _Handler:
     stop: Callable[[], None]
     previous: Any
+    passes_on: bool = False
 
-    def __call__(self, *_: object) -> None:
+    def __call__(self, *arguments: object) -> None:
         self.stop()
+        if self.passes_on:
+            self.previous(*arguments)
 
 
 @contextmanager
@@ -40,6 +43,23 @@ def handling(signals: Sequence[signal.Signals], stop: Callable[[], None]) -> Ite
     finally:
         for one, previous in before.items():
             signal.signal(one, previous)
+
+
+@contextmanager
+def listening(signals: Sequence[signal.Signals], stop: Callable[[], None]) -> Iterator[None]:
+    """Calls `stop` before the handler that the program has set. A signal without such a handler stays as it is."""
+    handlers: dict[signal.Signals, _Handler] = {}
+    for one in signals if threading.current_thread() is threading.main_thread() else ():
+        if callable(previous := signal.getsignal(one)) and previous is not signal.default_int_handler:
+            handlers[one] = _Handler(stop, previous, passes_on=True)
+            signal.signal(one, handlers[one])
+    try:
+        yield
+    finally:
+        for one, handler in handlers.items():
+            before = handler.previous
+            if signal.getsignal(one) is handler:
+                signal.signal(one, before)
 
 
 @contextmanager

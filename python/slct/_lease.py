@@ -12,13 +12,14 @@ from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Any
 
-from ._activity import RELEASED, Activity, Execution, Outcome, Runner, failed
+from ._activity import RELEASED, Activity, Outcome, failed
 from ._decode import shown
 from ._errors import SlctError
 from ._forms import forms_in
 from ._large import Large, without_store, write_lost
 from ._progress import Progress
 from ._queues import Requests
+from ._runner import Job, Runner
 from ._task import Task
 from ._transfers import Transfers
 from ._transport import Transport
@@ -51,8 +52,15 @@ class Lease:
     """Only `_beat` is called from other threads than that of `_background`."""
 
     def __init__(
-        self, wire: dict[str, Any], requests: Requests, transport: Transport, transfers: Transfers, progress: Progress
+        self,
+        wire: dict[str, Any],
+        requests: Requests,
+        transport: Transport,
+        transfers: Transfers,
+        runner: Runner,
+        progress: Progress,
     ) -> None:
+        self._runner = runner
         self._progress = progress
         self._needs_loop = False
         self._wire = wire
@@ -88,7 +96,7 @@ class Lease:
         # If it is set, it replaces the outcome of the function.
         self._verdict: Outcome | None = None
         self._evicted: asyncio.Future[None] = self._loop.create_future()
-        self._execution: Execution | None = None
+        self._job: Job[Outcome] | None = None
         self._transfer: asyncio.Task[Any] | None = None
         # The result, if it is large.
         self._large: Large | None = None
@@ -97,11 +105,11 @@ class Lease:
         # How long the attempt took, in seconds.
         self.duration = 0.0
 
-    def start(self, runner: Runner, activity: Activity) -> "asyncio.Future[Outcome]":
+    def start(self, activity: Activity) -> "asyncio.Future[Outcome]":
         """The future is done when the function has returned, which may be long after `hold`."""
         log.debug("Attempt %d of %s (%s) begins", self._task.attempt, self._task.activity, self._task.id)
         self._needs_loop = activity.is_async
-        self._ended = asyncio.create_task(self._perform(runner, activity))
+        self._ended = asyncio.create_task(self._perform(activity))
         return self._ended
 
     async def hold(self) -> bool:
@@ -122,7 +130,7 @@ class Lease:
         """Gives the task to another worker, unless its function has returned."""
         self._evicted.set_result(None)
 
-    async def _perform(self, runner: Runner, activity: Activity) -> Outcome:
+    async def _perform(self, activity: Activity) -> Outcome:
         input = self._wire.get("Input")
         if any(forms_in(input)):
             try:
@@ -131,10 +139,12 @@ class Lease:
                 return _NOT_BEGUN
         if self._task.cancelled:
             return _NOT_BEGUN
-        self._execution = runner.start(activity, input, self._task)
+        ended: asyncio.Future[Outcome] = self._loop.create_future()
+        self._job = activity.job(input, self._task, ended.set_result)
         if self._wire.get("AwaitsBegin"):
-            asyncio.wrap_future(self._execution.begun).add_done_callback(lambda _: self._has_begun.set())
-        outcome = await asyncio.wrap_future(self._execution.ended)
+            self._job.on_begin = self._has_begun.set
+        self._runner.start(self._job)
+        outcome = await ended
         output = outcome.body.get("Output")
         if isinstance(output, Large):
             return await self._upload(output)
@@ -188,8 +198,8 @@ class Lease:
             self._cancelled.set()
             if self._transfer is not None:
                 self._transfer.cancel()
-            elif self._execution is not None:
-                self._execution.interrupt()
+            elif self._job is not None:
+                self._runner.cancel(self._job)
 
     async def _outcome(self, renewing: "asyncio.Task[str]") -> Outcome | None:
         events: list[asyncio.Future[Any]] = [self._ended, self._evicted, renewing]
@@ -204,7 +214,7 @@ class Lease:
             if self._evicted.done():
                 self._cancel()
                 await asyncio.wait([self._ended], timeout=CLEANUP_MAX)
-                return self._verdict or (_NOT_BEGUN if self._execution is None else RELEASED)
+                return self._verdict or (_NOT_BEGUN if self._job is None else RELEASED)
             left = min(self._timeout_end, silence_end, now + self._requests.lease) - now
             # The upload of a result outlasts the lease, because `_send` can get a new one.
             events = [one for one in events if one is not renewing or not renewing.done()]

@@ -12,13 +12,14 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from ._activity import Activity, Runner
+from ._activity import Activity
 from ._errors import SlctError
 from ._lease import CLEANUP_MAX, Lease
 from ._metrics import Metrics
 from ._progress import Progress
 from ._queues import POLL_TASKS_MAX, Requests, write_serves
 from ._request import drive
+from ._runner import Runner
 from ._transfers import Transfers
 from ._transport import Transport
 
@@ -168,8 +169,8 @@ class Session:
         if self._free == 0 or self._stopping.is_set() or self._progress.is_stalled:
             return False
         self._free -= 1
-        lease = Lease(task, self._requests, self._transport, self._transfers, self._progress)
-        ended = lease.start(self._runner, self._queues[queue][task["Activity"]])
+        lease = Lease(task, self._requests, self._transport, self._transfers, self._runner, self._progress)
+        ended = lease.start(self._queues[queue][task["Activity"]])
         self._held[task["Lock"]] = lease, asyncio.create_task(self._hold(queue, task, lease, ended))
         return True
 

@@ -1,12 +1,11 @@
 """Pools of daemon threads. A ThreadPoolExecutor would keep the process alive for a function that never returns."""
 
-import decimal
 import math
 import os
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextvars import Context, ContextVar
+from contextvars import ContextVar
 from queue import SimpleQueue
 from typing import Any, TypeAlias, TypeVar
 
@@ -19,14 +18,7 @@ Job: TypeAlias = Callable[[Callable[[], object]], None]
 EXECUTOR_THREADS_MAX = min(32, (os.cpu_count() or 1) + 4)
 
 submitted: ContextVar["set[Future[Any]] | None"] = ContextVar("slct.submitted", default=None)
-"""In the coroutine of a step, it has the calls that this attempt has given to threads, and that have not ended."""
-
-
-def context_for_attempt(program: Context) -> Context:
-    """Copies the context of the program. A decimal context can be changed in place, so each attempt gets its own."""
-    context = program.copy()
-    context.run(lambda: decimal.setcontext(decimal.getcontext().copy()))
-    return context
+"""In the coroutine of an attempt, it has the calls that the code has given to threads, and that have not ended."""
 
 
 def note_submitted(future: "Future[T]") -> "Future[T]":

@@ -18,17 +18,18 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from . import _background, _gevent
-from ._activity import Activity, Runner
+from ._activity import Activity
 from ._activity_limits import ActivityLimits
 from ._client import AsyncClient, Client
 from ._encode import encode
 from ._errors import SlctError
-from ._forks import counting, handling
+from ._forks import counting, handling, listening
 from ._interceptors import Hooks, Interceptor, around
 from ._metrics import metrics_in
 from ._progress import Progress
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, given, milliseconds, seconds
+from ._runner import Runner
 from ._session import Session
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
@@ -49,6 +50,7 @@ LEASE = 30
 LEASE_MAX = 3600
 # A starting application waits this time for the first session, so that a refusal can end the application.
 STARTUP_MAX = 5
+STOP_SIGNALS = signal.SIGTERM, signal.SIGINT
 
 
 class Worker:
@@ -91,6 +93,7 @@ class Worker:
         runs: int | None = None,
         cached: int | None = None,
         concurrency: int = 8,
+        threads: int = 100,
         grace: Duration = 10,
         lease: Duration | None = None,
         name: str | None = None,
@@ -112,6 +115,8 @@ class Worker:
             runs: How many runs execute at once, 100 by default. Runs that wait do not count.
             cached: How many runs stay in memory while they wait, 1,000 by default. The others are replayed.
             concurrency: How many activities run at once, over all queues.
+            threads: How many steps that are a plain `def` run at once. Further ones wait, which does not count against
+                their `timeout` and `heartbeat`. A run without a thread gets one all the same, up to `threads + runs`.
             grace: How long steps and activities may continue after a stop.
             lease: How long a silent worker keeps its tasks, 1 to 3,600 s. It replaces the worker heartbeats. Set it if
                 a function holds the interpreter lock for seconds, or blocks the event loop for more than 30 s.
@@ -122,8 +127,9 @@ class Worker:
             interceptors: Hooks around workflows, steps and activities, and for the ends of runs.
             metrics: Gets the metrics of the worker, such as `prometheus_client.REGISTRY`.
         """
-        if not isinstance(concurrency, int) or concurrency < 1:
-            raise SlctError("bad_request", f"concurrency must be a whole number from 1: {concurrency!r}")
+        for option, count in (("concurrency", concurrency), ("threads", threads)):
+            if not isinstance(count, int) or count < 1:
+                raise SlctError("bad_request", f"{option} must be a whole number from 1: {count!r}")
         if lease is not None and not 1 <= seconds(lease) <= LEASE_MAX:
             raise SlctError("bad_request", f"lease must be 1 to {LEASE_MAX} seconds: {lease!r}")
         if name is not None and not re.fullmatch("[!-~]{1,119}", name):
@@ -147,7 +153,7 @@ class Worker:
             options |= given(Scheduler=scheduler or None, Codec=bool(client._namespace.codecs) or None)
             definitions = Definitions(workflows, schedules, batches)
             fakes = read_fakes(steps or {})
-            self._setup = Setup(definitions, settings, options, fakes, guard, self._hooks, self._metrics)
+            self._setup = Setup(definitions, settings, options, fakes, guard, self._hooks, self._metrics, threads)
         # These parts serve the activities and the workflows. The field is None until the worker runs.
         self._parts: list[Session | Service] | None = None
         self._is_stopped = False
@@ -257,14 +263,14 @@ class Worker:
         definitions: dict[str, list[dict[str, Any]]] = {}
         for (queue, key), limits in self._limits.items():
             definitions.setdefault(queue, []).append(limits.declare(key, self._queues[queue][key].accepts))
-        transport, runner = self._client._transport, Runner(asyncio.get_running_loop())
+        transport, runner = self._client._transport, Runner()
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
         requests = Requests(self._client._namespace, name, self._lease or LEASE)
         transfers = Transfers(transport, self._client._namespace)
         progress = Progress(self._lease)
         parts: list[Session | Service] = (
-            [] if self._setup is None else [Service(self._setup, name, self._grace, transfers, progress)]
+            [] if self._setup is None else [Service(self._setup, name, self._grace, transfers, runner, progress)]
         )
         if self._queues:
             parts.append(
@@ -308,18 +314,23 @@ class Worker:
         The start raises if the service refuses the workflows, but not during an outage. The end waits for running steps
         and activities, at most for the grace period.
 
+        If the server handles SIGTERM and SIGINT, as uvicorn does, the worker stops at that signal too. It does not wait
+        for the open responses, so a handler that awaits a run then needs another worker.
+
         In a lifespan of your own, write `async with worker.lifespan():`. Steps can share the pools of the application.
         """
         if self._parts is not None:
             raise RuntimeError("The worker has already been started")
         serving = asyncio.create_task(self.run_async())
         try:
-            await asyncio.sleep(0)
-            await self._until_tried(serving)
-            if serving.done():
-                serving.result()
-            serving.add_done_callback(_log_failure)
-            yield
+            # A server ends the lifespan only after its last response, and a stream may be open for days.
+            with listening(STOP_SIGNALS, self.stop):
+                await asyncio.sleep(0)
+                await self._until_tried(serving)
+                if serving.done():
+                    serving.result()
+                serving.add_done_callback(_log_failure)
+                yield
         finally:
             self.stop()
             try:

@@ -4,6 +4,8 @@ import asyncio
 import decimal
 import json
 import os
+import select
+import signal
 import socket
 import subprocess
 import sys
@@ -16,7 +18,7 @@ import httpx
 import pytest
 
 import slct
-from programs import PATIENCE, ROOT, free_ports, wait_for
+from programs import PATIENCE, ROOT, free_ports, running, wait_for
 from slct._workflows.attempts import REPUBLISH_BYTES_MAX
 
 
@@ -171,6 +173,52 @@ def test_steps_run_in_the_loop_of_fastapi(cluster, name):
     for _ in range(2):
         with testclient.TestClient(app) as web:
             assert web.get("/5").json() == "Decimal('2.5') True"
+
+
+APPLICATION = """
+import sys, fastapi, slct, uvicorn
+from fastapi.responses import StreamingResponse
+
+@slct.step
+def hold() -> None:
+    print("begun", flush=True)
+    slct.current_step().wait_cancelled()
+    print("cancelled", flush=True)
+    raise InterruptedError
+
+@slct.workflow(version=1)
+def held() -> None:
+    hold()
+
+def lines():
+    yield "open\\n"
+    yield sys.stdin.readline()
+
+app = fastapi.FastAPI(lifespan=slct.Worker(slct.Client(), workflows=[held], grace=0).lifespan)
+app.get("/")(lambda: StreamingResponse(lines()))
+uvicorn.run(app, fd=int(sys.argv[1]), log_level="critical")
+"""
+
+
+@pytest.mark.parametrize("sent", [signal.SIGTERM, signal.SIGINT])
+def test_a_signal_stops_the_worker_and_uvicorn_while_a_stream_is_open(work, cluster, name, sent):
+    pytest.importorskip("uvicorn")
+    env = {"SLCT_ENDPOINTS": cluster.endpoints[0], "SLCT_NAMESPACE": name, "PYTHONPATH": f"{ROOT}/python"}
+    work.client.start("held")
+    with socket.create_server(("127.0.0.1", 0)) as port:
+        options = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "pass_fds": [port.fileno()]}
+        url = f"http://127.0.0.1:{port.getsockname()[1]}"
+        with (
+            running(sys.executable, "-c", APPLICATION, str(port.fileno()), env=env, **options) as web,
+            httpx.stream("GET", url, timeout=PATIENCE, trust_env=False) as page,
+        ):
+            assert web.stdout.readline() == "begun\n"
+            web.send_signal(sent)
+            assert select.select([web.stdout], [], [], PATIENCE)[0]
+            assert web.stdout.readline() == "cancelled\n"
+            print("last", file=web.stdin, flush=True)
+            assert list(page.iter_lines()) == ["open", "last"]
+            web.wait(PATIENCE)
 
 
 MODULE = """

@@ -2,7 +2,6 @@
 
 import asyncio
 import decimal
-import functools
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
@@ -37,8 +36,6 @@ class _Worker(Worker):
 
     async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
         self.full_name = parts[0]._worker if isinstance(parts[0], Service) else parts[0]._requests.worker
-        for activity in (one for queue in self._queues.values() for one in queue.values()):
-            activity._function = functools.partial(_as_worker, activity._function)
         self.has_parts.set_result(None)
         await super()._run_parts(parts)
 
@@ -48,12 +45,6 @@ class _Worker(Worker):
                 part._is_over.set()
             else:
                 part.stop(at_once=True)
-
-
-def _as_worker(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-    """Unlike a step, an activity does not get the context of its worker."""
-    in_worker.set(True)
-    return function(*args, **kwargs)
 
 
 class TestWorker:
@@ -144,7 +135,7 @@ class TestWorker:
         """Returns the attempts that have not ended, each with a description. Call it in `_background`."""
         for part in () if self._is_killed else self._worker._parts or ():
             if isinstance(part, Service):
-                attempts = [one for one in part._attempts._asked.values() if one.outcome is None]
+                attempts = [one for one in part._attempts._asked.values() if one.outcome is None and not one.is_queued]
                 yield from ((one, f"A step of {one.step.run_id}") for one in attempts)
             else:
                 yield from ((lease, f"The activity {lease._task.id}") for lease, _ in part._held.values())

@@ -70,6 +70,8 @@ class Attempt:
         self._details = b""
         self._has_beaten = False
         self._has_returned = False
+        self.is_queued = False
+        """It waits for a thread."""
 
     def heartbeat(self, details: Any) -> None:
         if details is not None:
@@ -92,6 +94,11 @@ class Attempt:
                 stored.set_running_or_notify_cancel()
             self._io.post(self._publish, fields, stored)
         return stored
+
+    def on_queue(self, is_queued: bool) -> None:
+        if is_queued != self.is_queued:
+            self.is_queued = is_queued
+            self._send(b"heartbeat", b',"Queued":true' if is_queued else b',"Queued":false')
 
     async def upload(self, outcome: Wire, transfers: Transfers) -> Wire:
         """The outcome with JSON for its large value. The limits of the step do not count this time."""
@@ -131,6 +138,8 @@ class Attempt:
             self._send_outcome(self.outcome)
         elif self._has_returned:
             self._send(b"returned", b"")
+        elif self.is_queued:
+            self._send(b"heartbeat", b',"Queued":true')
         return self._published is not None
 
     def on_stored(self) -> None:
@@ -212,7 +221,8 @@ class Attempts:
         elif (found := find(message["Run"], message["Op"])) is not None:
             attempt = self._asked[n] = Attempt(message, found[0], session, self._io, self._transfers.codecs)
             self._running += 1
-            self._runner.start(found[1], attempt.step, functools.partial(self._on_end, attempt, found[1]))
+            on_end = functools.partial(self._on_end, attempt, found[1])
+            self._runner.start(found[1], attempt.step, on_end, attempt.on_queue)
         else:
             # Its iteration or its execution has ended in the meantime.
             session.send(to_json({"Is": "ended", "N": n, **CANCELLED}))
@@ -220,7 +230,7 @@ class Attempts:
     def drop_unbegun(self) -> None:
         """Forgets the attempts that wait for a blocked event loop. Another worker may have run them when it moves."""
         for n, attempt in list(self._asked.items()):
-            if self._runner.is_queued(attempt.step):
+            if self._runner.waits_for_loop(attempt.step):
                 self._cancel(attempt)
                 del self._asked[n]
 

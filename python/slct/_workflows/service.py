@@ -16,12 +16,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from .. import _background
 from .._errors import SlctError
 from .._forms import to_json
 from .._interceptors import Hooks
 from .._metrics import Metrics
 from .._progress import Progress
+from .._runner import Runner
 from .._settings import Settings
 from .._transfers import Transfers
 from .attempts import Attempts
@@ -31,11 +31,11 @@ from .definitions import Definitions
 from .exchange import Exchange
 from .executions import Executions
 from .guard import GuardMode
-from .mailbox import Mailbox
 from .reports import KINDS, Reports
 from .session import Session
 from .step_definitions import Definition
 from .step_runner import StepRunner
+from .thread_queue import ThreadQueue
 from .wire import Wire
 
 log = logging.getLogger("slct.worker")
@@ -49,6 +49,8 @@ STEADY_AFTER = 2.0
 RELEASES_MAX = 3.0
 CLEANUP_MAX = 1.0
 GRACE_MAX = 24 * 86400
+# The default of the host.
+RUNS = 100
 
 _MISCONFIGURED = (400, 401, 403)
 
@@ -68,23 +70,27 @@ class Setup:
     guard: GuardMode
     hooks: Hooks
     metrics: Metrics | None
+    threads: int
 
 
 class Service:
     """Make it in the event loop of the program."""
 
-    def __init__(self, setup: Setup, worker: str, grace: float, transfers: Transfers, progress: Progress) -> None:
+    def __init__(
+        self, setup: Setup, worker: str, grace: float, transfers: Transfers, runner: Runner, progress: Progress
+    ) -> None:
         self._progress = progress
         self._setup = setup
         self._transfers = transfers
         self._worker = worker
         self._grace = min(grace, GRACE_MAX)
-        self._program = Mailbox(asyncio.get_running_loop())
-        self._io = Mailbox(_background.loop())
+        self._program = runner.program
+        self._io = runner.io
         self._reports = Reports(setup.definitions, setup.hooks, setup.metrics, self._program)
         declared = encode_declaration(transfers.codecs, setup.definitions.declare())
         self._declaration = declared | setup.options | self._reports.declare()
-        self._runner = StepRunner(self._program, self._io, setup.fakes, setup.hooks.step)
+        threads = ThreadQueue(shared=setup.threads, runs=setup.options.get("Concurrency", RUNS))
+        self._runner = StepRunner(runner, threads, setup.fakes, setup.hooks.step)
         self._decimal_context = decimal.getcontext().copy()
         self._attempts = Attempts(self._runner, self._io, transfers)
         self._session: Session | None = None
@@ -101,6 +107,8 @@ class Service:
         if self._grace_end is None or at_once:
             grace = 0 if at_once else self._grace
             self._grace_end = time.monotonic() + grace
+            if grace > 0:
+                self._runner.stop()
             self._io.loop.call_later(grace + RELEASES_MAX, self._is_over.set)
             if self._session is not None and self._session.has_opened:
                 self._send_stop(self._session)
@@ -120,7 +128,6 @@ class Service:
             self._attempts.detach_all()
             self._attempts.cancel_all()
             await self._attempts.until_ended(CLEANUP_MAX)
-            self._runner.close()
 
     async def _serve(self) -> None:
         hosts = self._setup.settings.endpoints

@@ -58,6 +58,8 @@ export interface Order {
 interface HostedStep extends StepContext {
   /** The limits `timeout` and `heartbeat` no longer apply to this attempt. */
   endLimits(): void;
+  /** They apply again, from now. */
+  restartLimits(): void;
 }
 
 interface Held {
@@ -107,7 +109,7 @@ export class Attempts {
       const take = (message: AttemptMessage | Refused) => {
         if (message.Is === "refused") return refuse(message);
         if (message.Is === "ended") resolve(message);
-        else if (message.Is === "heartbeat") step.heartbeat(fromWire(message.Value));
+        else if (message.Is === "heartbeat") takeHeartbeat(step as HostedStep, message);
         else if (message.Is === "returned") (step as HostedStep).endLimits();
         else stream.add(message, { onStored: () => this.#link.send({ Is: "stored", N: n }), onRefused: abort });
         return message.Is === "ended";
@@ -165,6 +167,12 @@ export class Attempts {
     if (held) held.ended.push({ n, entry });
     else this.#link.send({ Is: "saved", N: n });
   }
+}
+
+function takeHeartbeat(step: HostedStep, { Value, Queued }: Extract<AttemptMessage, { Is: "heartbeat" }>): void {
+  if (Queued === undefined) step.heartbeat(fromWire(Value));
+  else if (Queued) step.endLimits();
+  else if (!step.signal.aborted) step.restartLimits();
 }
 
 function lineOf(

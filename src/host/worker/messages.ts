@@ -79,7 +79,7 @@ export type WorkerMessage =
 
 export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
   | Ended
-  | { readonly Is: "heartbeat" }
+  | { readonly Is: "heartbeat"; readonly Queued?: boolean }
   | { readonly Is: "returned" }
   | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean; readonly WithResult?: boolean }
 );
