@@ -212,26 +212,40 @@ function isReached({ Status, Version }: StateOut, { until = Status, after = -1 }
   return isWanted && Version > after;
 }
 
-/**
- * Reads the entries of a journal as they are stored. Gives undefined if some were dropped since the state was read.
- * @param onPage is awaited before the next page is read
- */
+/** The option of `getJournal` that takes each page. The list that it returns is then empty. */
+export const onJournalPage = Symbol.for("slct.onJournalPage");
+
+export interface JournalOptions extends CallOptions {
+  readonly [onJournalPage]?: (entries: readonly Json[]) => Promise<void>;
+}
+
+/** Reads the entries of a journal as they are stored. Gives undefined if some were dropped since the state was read. */
 export async function readJournal(
   requester: Requester,
-  state: JournalHead,
-  options: CallOptions,
-  onPage?: (entries: readonly Json[]) => Promise<void>,
+  { ID, JournalID, JournalLength = 0 }: JournalHead,
+  options: JournalOptions,
 ): Promise<readonly Json[] | undefined> {
-  const { ID, JournalID, JournalLength = 0 } = state;
   const entries: Json[] = [];
-  while (entries.length < JournalLength) {
-    const query = { from: entries.length, limit: Math.min(pageMax, JournalLength - entries.length) };
-    const page = await requester.call<JournalOut>("GET", statePath(ID, "/journal"), options, { query });
+  const onPage = options[onJournalPage];
+  for (let from = 0; from < JournalLength;) {
+    const page = await readJournalPage(requester, ID, { from, limit: JournalLength - from }, options);
     if (page.JournalID !== JournalID) return undefined;
-    entries.push(...page.Entries);
+    from += page.Entries.length;
     if (onPage) await onPage(page.Entries);
+    else entries.push(...page.Entries);
   }
   return entries;
+}
+
+export function readJournalPage(
+  requester: Requester,
+  id: string,
+  { from, limit = pageMax }: { readonly from: number; readonly limit?: number },
+  options: CallOptions,
+): Promise<JournalOut> {
+  return requester.call("GET", statePath(id, "/journal"), options, {
+    query: { from, limit: Math.min(pageMax, limit) },
+  });
 }
 
 /** The query of a list of states or runs. */

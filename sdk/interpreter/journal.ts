@@ -5,6 +5,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { SlctError } from "../values/errors.js";
+import { HeldResults, shelvedIn } from "../values/shelf.js";
 import { sharedLength, readAs } from "../../runs/format/format.js";
 import type { JournalChange, JournalEntry } from "../../runs/format/run.js";
 
@@ -17,7 +18,7 @@ const inDataMax = 2 * 1024;
 const lengths = new WeakMap<JournalEntry, number>();
 
 export function lengthOf(entry: JournalEntry): number {
-  const known = lengths.get(entry);
+  const known = lengths.get(entry) ?? shelvedIn(entry)?.length;
   if (known !== undefined) return known;
   const { length } = JSON.stringify(entry);
   lengths.set(entry, length);
@@ -32,6 +33,7 @@ export class Journal {
   readonly #byOp = new Map<string, JournalEntry>();
   /** How many of the first entries the journal of the state has. Undefined if all entries are kept in `Data`. */
   #stored: number | undefined;
+  readonly #held = new HeldResults();
 
   constructor(entries: readonly JournalEntry[], isApart: boolean) {
     this.#entries = [...entries];
@@ -76,12 +78,17 @@ export class Journal {
 
   /** Call this when the service has stored `change`. */
   stored({ keep, add }: JournalChange): void {
-    this.#stored = keep + add.length;
+    this.#storedUpTo(keep + add.length);
   }
 
   /** Call this when the service has stored the entries that the journal had earlier, as in a partial commit. */
   storedAs(entries: readonly JournalEntry[]): void {
-    if (this.isApart) this.#stored = sharedLength(entries, this.#entries);
+    if (this.isApart) this.#storedUpTo(sharedLength(entries, this.#entries));
+  }
+
+  #storedUpTo(end: number): void {
+    for (const entry of this.#entries.slice(this.#stored, end)) this.#held.add(entry, lengthOf);
+    this.#stored = end;
   }
 
   /** Adds an entry before `next`, or at the end. The journal of a run gets its entries through append.ts. */
@@ -101,6 +108,7 @@ export class Journal {
   #splice(at: number, count: number, entry: JournalEntry): void {
     this.#entries.splice(at, count, entry);
     this.#byOp.set(entry.op, entry);
+    this.#held.remove(entry.op);
     if (this.#stored !== undefined) this.#stored = Math.min(this.#stored, at);
   }
 
@@ -113,6 +121,7 @@ export class Journal {
       if (!op.startsWith(inside)) return true;
       if (this.#stored !== undefined && at < this.#stored) this.#stored = at;
       this.#byOp.delete(op);
+      this.#held.remove(op);
       dropped.push(entry);
       return false;
     });

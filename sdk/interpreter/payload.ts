@@ -6,6 +6,7 @@ import type { Json } from "../../protocol/responses.js";
 import { stepNameIn } from "../../runs/format/operation.js";
 import { runOf, type JournalEntry } from "../../runs/format/run.js";
 import { isLasting, SlctError } from "../values/errors.js";
+import { shelvedIn } from "../values/shelf.js";
 import { isOfStore, sizeText } from "../values/size.js";
 import { measure } from "../values/walk.js";
 import type { Commit } from "./commit.js";
@@ -147,7 +148,9 @@ function partsOf({ data, journal, vars, add, effects }: Commit): Part[] {
   if (run === undefined) return parts;
   parts.push({ name: "its input", value: run.input });
   const entries: readonly JournalEntry[] = journal?.add ?? run.journal ?? [];
-  for (const value of entries) parts.push({ name: `${value.is} (operation ${value.op})`, value, op: value.op });
+  // The service has taken a shelved result before, so that is not to blame.
+  for (const value of entries.filter((entry) => !shelvedIn(entry)))
+    parts.push({ name: `${value.is} (operation ${value.op})`, value, op: value.op });
   for (const [op, value] of Object.entries(run.loops ?? {})) parts.push({ name: `the carry of loop ${op}`, value });
   for (const [op, value] of Object.entries(run.retries ?? {}))
     parts.push({ name: `${value.is} (operation ${op})`, value });

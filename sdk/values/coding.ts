@@ -29,6 +29,7 @@ import {
 } from "./encoded-values.js";
 import { SlctError } from "./errors.js";
 import type { Histories } from "./histories.js";
+import { Shelved, type ShelvedValues } from "./shelf.js";
 import { inlineValuesMax } from "./size.js";
 import { measure } from "./walk.js";
 import type { RecentValues, TransferOptions, ValueStore } from "./value-store.js";
@@ -39,6 +40,8 @@ export interface Coding {
   readonly store?: ValueStore | undefined;
   readonly histories?: Histories | undefined;
   readonly recent?: RecentValues | undefined;
+  /** Only the coding of a worker's run has this. */
+  readonly shelf?: ShelvedValues | undefined;
   readonly options?: TransferOptions;
   /**
    * The reader keeps the reference of a larger value, and of a value that a codec has written. Only a host sets this.
@@ -54,8 +57,16 @@ type ValueWalker = <T>(stored: T, replace: Replace) => T;
 
 /** The data of a run, an entry of its journal or a message, as the service gets it. @throws SlctError `too_large` */
 export async function write(coding: Coding, stored: object): Promise<object> {
-  const small = await withReferences(coding, stored, replacedInRun, coding.codecs[0]);
+  const small = await withReferences(coding, await unshelved(coding, stored), replacedInRun, coding.codecs[0]);
   return encode(coding.codecs, small);
+}
+
+/** Reads the shelved results of a record back. */
+export async function unshelved<T>({ shelf }: Pick<Coding, "shelf">, stored: T): Promise<T> {
+  const values = new Map<Json, Json>();
+  for (const { value } of valuesIn(stored, replacedInRun))
+    if (shelf && value instanceof Shelved) values.set(value, await shelf.get(value));
+  return replaced(stored, replacedInRun, values);
 }
 
 /**
@@ -80,7 +91,12 @@ export async function writeSent<T>(coding: Coding, chan: unknown, sent: T, mayBe
 
 /** The data of a run, or an entry of its journal. @throws SlctError `bad_answer`, and errors of requests */
 export async function read(coding: Coding, stored: Json | undefined): Promise<Json | undefined> {
-  return withValues(coding, await decoded(coding, stored), replacedInRun);
+  return withValuesOfRun(coding, await decoded(coding, stored));
+}
+
+/** Replaces the references in a decoded record by their values. */
+export function withValuesOfRun<T>(coding: Coding, stored: T): Promise<T> {
+  return withValues(coding, stored, replacedInRun);
 }
 
 /** What a channel has delivered. @throws as {@link read} */
@@ -88,7 +104,7 @@ export async function readMessage(coding: Coding, message: Json | undefined): Pr
   return withValues(coding, await decoded(coding, message), replacedInMessage);
 }
 
-async function decoded({ codecs }: Coding, stored: Json | undefined): Promise<Json | undefined> {
+export async function decoded({ codecs }: Coding, stored: Json | undefined): Promise<Json | undefined> {
   const opened = await decode(codecs, stored);
   return codecs.length === 0 ? opened : decodeValues(codecs, opened);
 }
@@ -116,7 +132,7 @@ function resultForHost(result: ResultOut): ResultOut {
 /** Whether {@link write} does more with this record than a codec does. The check is quick for small values. */
 export function needsWriting({ histories }: Coding, stored: unknown): boolean {
   return valuesIn(stored, replacedInRun).some(({ value }) => {
-    if (histories?.linkOf(value)) return true;
+    if (value instanceof Shelved || histories?.linkOf(value)) return true;
     const found = measure(value);
     return found.forms > 0 || found.bytesMax > inlineBytesMax;
   });

@@ -3,24 +3,11 @@ import type { Json } from "../../protocol/responses.js";
 import { journalChange, factsOf, readRun, writeRun } from "../../runs/format/format.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { read, write, type Coding } from "./coding.js";
-import { SlctError } from "./errors.js";
 import type { JournalEntry, RunningData, StoredData } from "../../runs/format/run.js";
 
-/**
- * The data of a run with its journal, wherever that is.
- * @throws SlctError `unknown_process` if the journal is apart and cannot be read here
- */
-export async function withJournal(
-  data: StoredData,
-  coding: Coding,
-  readJournal: (() => Promise<readonly Json[]>) | undefined,
-): Promise<RunningData> {
-  if (!factsOf(data).isApart) return readRun(data);
-  if (readJournal === undefined) {
-    const message = "its journal is not part of its state: `serve` needs endpoints to read it";
-    throw new SlctError("unknown_process", message);
-  }
-  const entries = await Promise.all((await readJournal()).map((entry) => read(coding, entry)));
+/** The data of a run with its journal. @param journal the entries of its state's journal, as they are stored */
+export async function withJournal(data: StoredData, coding: Coding, journal: readonly Json[]): Promise<RunningData> {
+  const entries = factsOf(data).isApart ? await Promise.all(journal.map((entry) => read(coding, entry))) : [];
   return readRun(data, entries as unknown as readonly JournalEntry[]);
 }
 

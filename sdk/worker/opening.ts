@@ -14,7 +14,7 @@ import { ownChannels } from "../../protocol/names.js";
 import { lastRepair } from "../client/last-repair.js";
 import { returnedIn, type DoneData, type StoredData } from "../../runs/format/run.js";
 import { awaitedStartAt } from "../../runs/format/start.js";
-import { withJournal } from "../values/stored.js";
+import { factsOf, readRun } from "../../runs/format/format.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
 import type { LeaseHandle } from "./lease-handle.js";
@@ -101,8 +101,10 @@ export async function settingsFor(
   runtime: Runtime,
 ): Promise<Settings> {
   const { client } = lease;
-  const read = () => readJournal(state, client, lease.signal);
-  const found = runtime.registry.find(await withJournal(data, runtime.codingFor(lease), read));
+  const journal = factsOf(data).isApart ? await readJournal(state, client, runtime.codingFor(lease)) : [];
+  const found = runtime.registry.find(readRun(data, journal));
+  // The run may stay in memory, and replay under a later lease.
+  const reader = { client, subject: lease.subject };
   const lack = found.workflow.lacks?.(found.data.input);
   if (lack !== undefined && !state.Results.some(({ Select }) => Select === cancelSelect))
     throw new SlctError("unknown_process", lack);
@@ -113,6 +115,7 @@ export async function settingsFor(
     mayGuard: (client.clusterVersion ?? 0) >= newestVersion,
     hasState: client.hasState.bind(client),
     repairedRuns: (prefix) => repairedRuns(client, prefix),
+    openShelf: () => runtime.codingFor(reader).shelf,
     firstSteps: runtime.history.firstStepsOf(found.workflow),
     ...originOf(state, found),
     ...runtime.surroundings,

@@ -136,7 +136,7 @@ async function runningData(state: WholeState, coding: Coding): Promise<RunningDa
     throw new SlctError("bad_request", `run ${state.ID} has ended: its result is kept, its journal is not`);
   }
   const { JournalLength = 0, Journal = [] } = state;
-  if (Journal.length >= JournalLength) return withJournal(data, coding, () => Promise.resolve(Journal));
+  if (Journal.length >= JournalLength) return withJournal(data, coding, Journal);
   const message = `the journal of ${state.ID} is missing: read the state with client.getState, or add the Entries of`;
   throw new SlctError("bad_request", `${message} GET /state/{id}/journal as Journal`);
 }

@@ -2,6 +2,8 @@
  * What all runs in one worker share: the definitions, the codecs, and the waiting runs that are kept in memory.
  */
 import type { Client } from "../client.js";
+import type { Shelved } from "../values/shelf.js";
+import { ShelfReader } from "./journals.js";
 import { systemClock, type Clock } from "../client/clock.js";
 import { codecsOf, storesOf } from "../client/access.js";
 import type { Codec, Codecs } from "../values/codec.js";
@@ -122,7 +124,7 @@ interface Kept {
 /** What {@link Runtime.codingFor} needs of the lease of a run. */
 interface Reader {
   readonly client: object;
-  readonly signal: web.AbortSignal;
+  readonly signal?: web.AbortSignal;
   readonly subject: Subject;
 }
 
@@ -190,10 +192,19 @@ export class Runtime {
     const { codecs } = this;
     const readBytesMax = this.#readBytesMax(lease.subject.runId);
     const recent = this.#recentOf(lease);
-    return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent }, "options", () => ({
-      signal: lease.signal,
-      ...(isPatient && { timeoutMs: Infinity, onRetry }),
-    }));
+    let reader: ShelfReader | undefined;
+    const shelf = {
+      get: (shelved: Shelved) => (reader ??= new ShelfReader(lease.subject.runId, lease.client, coding)).get(shelved),
+    };
+    const coding: Coding = withGetter(
+      { codecs, ...storesOf(lease.client), readBytesMax, recent, shelf },
+      "options",
+      () => ({
+        signal: lease.signal,
+        ...(isPatient && { timeoutMs: Infinity, onRetry }),
+      }),
+    );
+    return coding;
   }
 
   /** A run that stays in memory does not download its large values again, so its next lease must learn their keys. */

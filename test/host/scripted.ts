@@ -20,7 +20,19 @@ export interface ScriptedOptions {
   readonly attempt?: (order: Line) => Line | undefined;
 }
 
-const stopping = new Set(["interrupt", "end", "bug", "refuse", "spawn", "promise", "tell", "close", "loop", "next"]);
+const stopping = new Set([
+  "interrupt",
+  "end",
+  "bug",
+  "refuse",
+  "spawn",
+  "promise",
+  "tell",
+  "close",
+  "loop",
+  "next",
+  "map",
+]);
 const numbered = new Set(["step", "select", "call", "spawn", "promise", "close", "branch"]);
 
 const ajv = new Ajv({ discriminator: true, code: { optimize: false } }).addSchema(errorSchema, "error");

@@ -82,9 +82,7 @@ export class Reader {
   /** What the run has kept, with its journal. @throws SlctError if it cannot be read */
   async runOf({ ID, Journal = [] }: WholeState, data: RunData): Promise<RunningData | undefined> {
     const kept = runOf(data);
-    return kept && !isEnvelope(kept)
-      ? withJournal(kept, this.#codingOf(ID), () => Promise.resolve(Journal))
-      : undefined;
+    return kept && !isEnvelope(kept) ? withJournal(kept, this.#codingOf(ID), Journal) : undefined;
   }
 
   /** @throws SlctError if a result cannot be read */

@@ -21,6 +21,8 @@ export interface Branch {
   operations?: Map<string, Operation>;
   /** This is set if the operations of the branch are the items of a map. */
   map?: OpenMap;
+  /** The branch has registered a compensation, whose operations continue its numbers. */
+  hasDeferred?: true;
 }
 
 export interface Operation {
@@ -60,7 +62,7 @@ export class Branches {
     return branch;
   }
 
-  /** Forgets a branch whose iteration has ended. */
+  /** Forgets a branch whose iteration or item has ended. */
   remove(branch: Branch): void {
     branch.parent?.children?.delete(branch);
     const all = [branch];

@@ -24,6 +24,8 @@ export interface Numbers {
 }
 
 const ahead = { turnsMax: 1000, turnsMin: 8, lengthMax: 1024 * 1024 } as const;
+/** A replay guesses only while its turns so far have at most this many characters, because it must keep them for that. */
+const historyLengthMax = 16 * 1024 * 1024;
 
 export class Dialogue {
   /** The number by which the worker knows this execution. */
@@ -34,6 +36,7 @@ export class Dialogue {
   #answered: (readonly [Turn, readonly Command[]])[] = [];
   /** The turns of the replay so far, while guesses are possible. */
   #history: { readonly situation: Situation; readonly turns: Turn[] } | undefined;
+  #historyLength = 0;
   #mayGuess = true;
   /** How many turns are sent ahead. It follows the number that the worker has used, so that few are sent in vain. */
   #window: number = ahead.turnsMax;
@@ -48,7 +51,8 @@ export class Dialogue {
   async commandsFor(turn: Turn, situation: Situation, guesses: () => Iterable<Turn>): Promise<readonly Command[]> {
     const [guess, answer] = this.#answered.pop() ?? [];
     if (guess !== undefined && guess !== turn) await this.#beginAgain();
-    this.#mayGuess &&= situation.isReplay;
+    this.#historyLength += turn.length;
+    this.#mayGuess &&= situation.isReplay && (guess === turn || this.#historyLength <= historyLengthMax);
     this.#history = this.#mayGuess ? (this.#history ?? { situation, turns: [] }) : undefined;
     this.#history?.turns.push(turn);
     if (guess === turn) return answer as readonly Command[];

@@ -9,6 +9,7 @@ import { parseLabel } from "../../../runs/format/operation.js";
 import { placeName, type JournalEntry, type StoredSignal } from "../../../runs/format/run.js";
 import { clockAfter, comingEntries, drawingEpoch, type Run } from "../../../sdk/interpreter/for-code.js";
 import { readError } from "../../../sdk/values/errors.js";
+import { shelvedIn } from "../../../sdk/values/shelf.js";
 import { wireErrorOf } from "./errors.js";
 import type { WorkerAnswer, Event } from "./messages.js";
 
@@ -29,7 +30,7 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
   let { clock } = run.code;
   for (const entry of comingEntries(run)) {
     const read = readEntry(entry);
-    if (!isOperation(entry.op) || isHidden(entry.op)) return;
+    if (!isOperation(entry.op) || isHidden(entry.op) || shelvedIn(entry)) return;
     clock = clockAfter(clock, entry, run.durable.loops);
     const turn = { epoch: drawingEpoch(entry), nowMs: clock.turn.now };
     if (read.kind === "step" || read.kind === "loop") {

@@ -17,7 +17,8 @@ import type { Journals } from "./journals.js";
 import type { Link } from "./link.js";
 import type { Command, Event } from "./messages.js";
 import { toWire, withOwnValue } from "./values.js";
-import { tooLarge, weightOf } from "./weight.js";
+import { shelvedIn, smallLengthMax } from "../../../sdk/values/shelf.js";
+import { hasPassingResult, tooLarge, weightOf } from "./weight.js";
 import { secret } from "../../../runs/format/random.js";
 
 /** What the executions of a session share. */
@@ -48,6 +49,8 @@ export class Execution implements RemoteCode {
   /** The events of the current turn, as JSON. */
   #events: string[] = [];
   #weight = 0;
+  /** The weights of the results that the journal still has in memory, by operation. */
+  readonly #results = new Map<string, number>();
   /** The weight of its journal that the replay has not counted yet. */
   #unreplayed: number;
   #isClosed = false;
@@ -111,6 +114,12 @@ export class Execution implements RemoteCode {
   stored(): void {
     this.#discount(Infinity);
     this.#branches.stored();
+    for (const [op, weight] of this.#results) {
+      const entry = this.#instance.run.journal.get(op);
+      if (entry !== undefined && !shelvedIn(entry)) continue;
+      this.#results.delete(op);
+      this.#weigh(-weight);
+    }
     this.#surroundings.attempts.stored(this.#instance.run);
   }
 
@@ -130,6 +139,11 @@ export class Execution implements RemoteCode {
     this.#surroundings.onWeight(change);
   }
 
+  #weighResult(op: string, weight: number): void {
+    this.#results.set(op, (this.#results.get(op) ?? 0) + weight);
+    this.#weigh(weight);
+  }
+
   /**
    * The whole journal is counted before the replay. This takes off a part that the replay has reached, so that it is
    * not counted twice.
@@ -145,7 +159,10 @@ export class Execution implements RemoteCode {
     const { run } = this.#instance;
     const turn = { epoch: useEpoch(run, branch.scope), nowMs: readClock(run, branch.scope) };
     const text = textOf("Op" in event ? { ...event, Value: toWire(event.Value) } : event, turn);
-    this.#branches.weigh(weightOf(text) + messageWeight, branch);
+    const { given } = run.code;
+    const isResult = text.length > smallLengthMax && "Op" in event && given !== undefined && hasPassingResult(given);
+    this.#branches.weigh((isResult ? 0 : weightOf(text)) + messageWeight, branch);
+    if (isResult && !shelvedIn(given)) this.#weighResult(given.op, weightOf(text));
     if (this.#events.push(text) > 1) return;
     this.#instance.turns
       .between(() => this.#exchange())
@@ -173,6 +190,8 @@ export class Execution implements RemoteCode {
         this.#pause(error, command.Place);
       }
     }
+    // A replay keeps nothing for a commit.
+    if (this.#instance.run.isReplay) this.#branches.stored();
   }
 
   #pause(error: unknown, place: string | undefined): void {

@@ -7,8 +7,11 @@
 import type { Json } from "../../../protocol/responses.js";
 import type { Client } from "../../../sdk/client.js";
 import { accessOf, type Access } from "../../../sdk/client/access.js";
-import { readJournal } from "../../../sdk/client/states.js";
-import { tooLarge, weightOf } from "./weight.js";
+import { onJournalPage, readJournal, type JournalOptions } from "../../../sdk/client/states.js";
+import { lengthOf } from "../../../sdk/interpreter/for-worker.js";
+import { heldLengthMax } from "../../../sdk/values/shelf.js";
+import type { JournalEntry } from "../../../runs/format/run.js";
+import { hasPassingResult, lastingWeightOf, tooLarge, weightOf } from "./weight.js";
 
 /** Journals that are read at the same time. */
 const readsMax = 8;
@@ -32,8 +35,18 @@ export class Journals {
   /** The same client, whose `getJournal` throws `too_large` for a journal that the host cannot hold. */
   limiting(client: Client): Client {
     const access = accessOf(client) as Access;
-    const getJournal: Client["getJournal"] = (state, options = {}) =>
-      this.#read(state.ID, (onPage) => readJournal(access.requester, state, options, onPage));
+    const getJournal: Client["getJournal"] = async (state, options: JournalOptions = {}) => {
+      const all: Json[] = [];
+      const { [onJournalPage]: take = (entries: readonly Json[]) => Promise.resolve(void all.push(...entries)) } =
+        options;
+      // A reader of pages shelves older results. A check before a deployment keeps them all.
+      const heldMax = onJournalPage in options ? heldLengthMax : Infinity;
+      const read = await this.#read(state.ID, heldMax, (weigh) => {
+        const onPage = (entries: readonly Json[]) => weigh(entries).then(() => take(entries));
+        return readJournal(access.requester, state, { ...options, [onJournalPage]: onPage });
+      });
+      return read && all;
+    };
     return Object.create(client, { getJournal: { value: getJournal } }) as Client;
   }
 
@@ -44,11 +57,22 @@ export class Journals {
     return weight;
   }
 
-  async #read<T>(id: string, read: (onPage: (entries: readonly Json[]) => Promise<void>) => Promise<T>): Promise<T> {
+  async #read<T>(
+    id: string,
+    heldMax: number,
+    read: (onPage: (entries: readonly Json[]) => Promise<void>) => Promise<T>,
+  ): Promise<T> {
     let weight = 0;
     let isLarge = false;
+    let resultsLength = 0;
+    // As many of the first results count as the reader keeps of the newest ones.
+    const heldWeightOf = (entry: JournalEntry) => {
+      if (!hasPassingResult(entry) || resultsLength > heldMax) return lastingWeightOf(entry);
+      resultsLength += lengthOf(entry);
+      return weightOf(JSON.stringify(entry));
+    };
     const onPage = async (entries: readonly Json[]) => {
-      const more = weightOf(JSON.stringify(entries));
+      const more = (entries as unknown as JournalEntry[]).reduce((sum, entry) => sum + heldWeightOf(entry), 0);
       if (weight + more > this.#weightMax) throw tooLarge(id, this.#weightMax);
       weight += more;
       this.#onWeight(more);

@@ -7,6 +7,7 @@ import {
   endMap,
   endScope,
   freePlacesOfItem,
+  lastOp,
   newScope,
   opAhead,
   type OpenMap,
@@ -16,6 +17,7 @@ import { checkedItems } from "../../../sdk/workflow/map.js";
 import { haveSameKey } from "../../../runs/format/key-owners.js";
 import { wrongName, type Branch, type Branches } from "./branches.js";
 import type { NewOperation } from "./messages.js";
+import { lastingWeightOf } from "./weight.js";
 
 /** A replay takes the concurrency from the journal. @throws RangeError */
 export function openMap(
@@ -43,7 +45,8 @@ export function beginItem({ name, map }: Branch, item: string): void {
 }
 
 /** As in `p.map`, only the first failure counts: it has stopped the other items. @throws SlctError `bug` */
-export function finishItem({ name, parent, scope }: Branch, { run }: Instance, hasFailed: boolean): void {
+export function finishItem(item: Branch, branches: Branches, { run }: Instance, hasFailed: boolean): void {
+  const { name, parent, scope } = item;
   const counts = parent?.map?.counts;
   if (counts === undefined) throw wrongName(`${name} is no map and no item`);
   parent?.map?.running.delete(scope.path);
@@ -51,6 +54,13 @@ export function finishItem({ name, parent, scope }: Branch, { run }: Instance, h
   if (hasFailed) counts.failed = 1;
   else counts.completed += 1;
   freePlacesOfItem(run, scope.path);
+  // A later command can name a child, a request, an error, a task or a compensation of the item.
+  if (item.operations?.size || item.children?.size || item.hasDeferred) return;
+  branches.remove(item);
+  for (let count = 1; count <= scope.count; count++) {
+    const entry = run.journal.get(lastOp({ path: scope.path, count }));
+    if (entry) branches.weigh(lastingWeightOf(entry), parent);
+  }
 }
 
 export function finishMap({ map, scope }: Branch, { run }: Instance): void {
