@@ -2,10 +2,11 @@
  * Limits for a service that many tenants share: for each tenant and for all, by tokens, after a 429, and at a full limit.
  * queues.ts shows priorities and time limits.
  */
-import { activity, implement, workflow, type Client } from "slct/sdk";
+import { activity, implement, workflow, type Client, type StepContext } from "slct/sdk";
 
 type Report = { tenant: string; pages: number };
 type Prompt = { text: string; tokens: number };
+type Question = { tenant: string; prompt: Prompt };
 
 export const report = workflow(
   "report",
@@ -27,6 +28,16 @@ const summarising = implement(summarise, async (prompt, step) => {
   throw new Error("the model is overloaded");
 });
 
+export const indexing = workflow("indexing", { version: 1 }, async (p, { tenant, prompt }: Question) => {
+  const ask = async (step: StepContext) => {
+    const answer = await outside.model(prompt);
+    if (answer.status !== 429) return answer.text;
+    step.retryAfter(`${answer.retryAfter}s`);
+    throw new Error("the model is overloaded");
+  };
+  return p.step("ask", ask, { rate: { limit: "10/s", key: tenant }, concurrency: { limit: 20, key: tenant } });
+});
+
 const byName = (name: string) => name;
 
 export const sync = workflow("sync", { version: 1, concurrency: { key: byName, limit: 1, full: "drop" } }, (p) =>
@@ -41,7 +52,7 @@ export const outside = {
   model: ({ text }: Prompt) => Promise.resolve({ status: 200, retryAfter: 0, text: text.slice(0, 7) }),
 };
 
-export const workflows = [report, sync, build];
+export const workflows = [report, indexing, sync, build];
 export const activities = [summarising, implement(translate, async (prompt) => (await outside.model(prompt)).text)];
 
 export async function* demo(client: Client): AsyncGenerator<string> {

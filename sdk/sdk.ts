@@ -63,6 +63,7 @@ export type { Intercepted, Interceptor, WorkflowCall, StepCall } from "./workflo
 export type { StepNotes, StepSummary } from "../runs/format/run.js";
 export type { RunNeed } from "../protocol/requests.js";
 export type { Bound, LimitKind, LimitName } from "../protocol/frozen/limits.js";
+export type { StepLimit, StepLimits } from "./workflow/step-limits.js";
 export type { Declared, Demand, Keyed, Limits, LimitsOf } from "./workflow/limits.js";
 export type { Log } from "./workflow/log.js";
 export { act, end, goto, machine, wait } from "./library/machine.js";

@@ -9,7 +9,7 @@
 import { resultChannel } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { retakeSelect } from "../../runs/format/run.js";
-import { hasPlace, retakesOf, withPlaceName } from "./places.js";
+import { hasPlace, isLost, retakesOf, withPlaceName } from "./places.js";
 import type { HeldPlace, Run } from "./run.js";
 
 /** For each branch, the number of its first operation that waits for a lost place. */
@@ -17,10 +17,10 @@ type Barriers = Map<string, number>;
 
 /** Tells whether an operation waits for a lost place. Undefined if the run has lost none. */
 export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
-  if (!hasPlace(run, "lost")) return undefined;
+  if (!hasPlace(run, isLost)) return undefined;
   const barriers: Barriers = new Map();
   const busy = busyBranches(run);
-  for (const [op, { phase }] of run.code.places) if (phase === "lost") addBarrier(barriers, op, busy);
+  for (const [op, place] of run.code.places) if (isLost(place)) addBarrier(barriers, op, busy);
   return (op) => isBehind(barriers, op);
 }
 
@@ -38,15 +38,15 @@ export function postponedResults(run: Run): Set<string> {
  * than that of the code could deadlock with other runs.
  */
 export function selectsForLost(run: Run): SelectBody[] {
-  if (!hasPlace(run, "lost")) return [];
+  if (!hasPlace(run, isLost)) return [];
   const barriers: Barriers = new Map();
   const busy = busyBranches(run);
   const asked = new Set(retakesOf(run).values());
   const selects: SelectBody[] = [];
-  for (const [op, { take, phase }] of run.code.places) {
-    if (phase !== "lost") continue;
+  for (const [op, place] of run.code.places) {
+    if (!isLost(place)) continue;
     if (!isBehind(barriers, op) && !asked.has(op))
-      selects.push({ ID: retakeSelect(op, run.commits.turns), Cases: withPlaceName(op, [take]) });
+      selects.push({ ID: retakeSelect(op, run.commits.turns), Cases: withPlaceName(op, [place.take]) });
     addBarrier(barriers, op, busy);
   }
   return selects;
@@ -56,6 +56,7 @@ export function selectsForLost(run: Run): SelectBody[] {
 export function placesAround(run: Run, op: string): HeldPlace[] {
   const busy = busyBranches(run);
   return [...run.code.places].flatMap(([take, place]) => {
+    if (place.isOfStep) return [];
     const barriers: Barriers = new Map();
     addBarrier(barriers, take, busy);
     return isBehind(barriers, op) ? place : [];

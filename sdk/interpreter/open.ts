@@ -38,6 +38,8 @@ export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
+  /** What each attempt must take at limits: see step-places.ts. */
+  take?: CaseBody | undefined;
   /** The text of its function, which shows whether a deployment has edited the step. */
   text?: string;
   /** A step is `sleeping` between two attempts. Only {@link OpenOperations.setState} changes this. */

@@ -21,7 +21,7 @@ import type { HeldPlace, Run } from "./run.js";
 type Takes = NonNullable<RunningData["takes"]>;
 
 /** The phase of a place that the code gets, by what the data says about its take. */
-const phaseOfStored = { held: "new", spent: "spent", asked: "lost" } as const;
+export const phaseOfStored = { held: "new", spent: "spent", asked: "lost" } as const;
 
 /** The most takes that a run has not freed. Its data lists them all, including those of rates. */
 export const placesMax = 1000;
@@ -77,9 +77,19 @@ export function freePlacesOfItem(run: Run, item: string): void {
   }
 }
 
-export function hasPlace(run: Run, phase: HeldPlace["phase"]): boolean {
+export function hasPlace(run: Run, isWanted: (place: HeldPlace) => boolean): boolean {
   const { places } = run.code;
-  return places.size > 0 && [...places.values()].some((place) => place.phase === phase);
+  return places.size > 0 && [...places.values()].some(isWanted);
+}
+
+/** Whether the code has taken this place, and the run must take it again. */
+export function isLost({ phase, isOfStep }: HeldPlace): boolean {
+  return phase === "lost" && !isOfStep;
+}
+
+/** Whether the code holds as many takes as it may. */
+export function hasAllPlaces({ code: { places } }: Run): boolean {
+  return places.size >= placesMax && [...places.values()].filter(({ isOfStep }) => !isOfStep).length >= placesMax;
 }
 
 /** Marks the new places as used, because a step begins. */
@@ -98,7 +108,8 @@ export function regainPlace(run: Run, op: string): void {
  */
 export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: boolean): Takes | undefined {
   const takes: Record<string, Takes[string]> = {};
-  for (const op of Object.keys(run.stored.data.takes ?? {})) if (run.open.has(op)) takes[op] = "asked";
+  for (const op of Object.keys(run.stored.data.takes ?? {}))
+    if (run.open.get(op)?.kind === "select") takes[op] = "asked";
   for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";
   for (const [op, { phase }] of run.code.places) {
     if (phase === "lost") takes[op] = "asked";

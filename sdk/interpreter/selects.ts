@@ -12,6 +12,7 @@ import { postponedResults, selectsForLost, waitsForPlace } from "./lost-places.j
 import type { OpenSelect } from "./open.js";
 import { withPlaceName } from "./places.js";
 import type { Run, Timer } from "./run.js";
+import { selectsForSteps } from "./step-places.js";
 
 /** The most selects that the service allows in a state, including the one for the cancellation. */
 export const selectsMax = 1024;
@@ -40,11 +41,15 @@ interface Queues {
 function queuesOf(run: Run): Queues {
   const { newWaits, newCalls } = run.open;
   const isBlocked = waitsForPlace(run);
-  if (isBlocked === undefined) return { retakes: [], newWaits, newCalls };
+  if (isBlocked === undefined) return { retakes: selectsForSteps(run), newWaits, newCalls };
   const results = postponedResults(run);
   const mustWait = ({ op, cases }: OpenSelect) => isBlocked(op) || cases.some(({ Chan }) => results.has(String(Chan)));
   const unblocked = (all: Iterable<OpenSelect>) => new Set([...all].filter((select) => !mustWait(select)));
-  return { retakes: selectsForLost(run), newWaits: unblocked(newWaits), newCalls: unblocked(newCalls) };
+  return {
+    retakes: [...selectsForLost(run), ...selectsForSteps(run)],
+    newWaits: unblocked(newWaits),
+    newCalls: unblocked(newCalls),
+  };
 }
 
 type Room = Record<"retakes" | "waits" | "timers" | "calls", number>;

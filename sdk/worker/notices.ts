@@ -4,7 +4,9 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { Admitted } from "../../runs/rules/take-limits.js";
-import type { RestBody } from "../../protocol/requests.js";
+import { readRuleId } from "../../protocol/frozen/limits.js";
+import { partOf } from "../../protocol/frozen/names.js";
+import type { NeedBody, RestBody } from "../../protocol/requests.js";
 import { placesAround, type LimitNotices, type Run } from "../interpreter/for-worker.js";
 import { durationMs } from "../values/duration.js";
 import { demandsOf } from "./take-limits.js";
@@ -39,18 +41,31 @@ export class Notices {
 
   /**
    * Lets no other run pass the limits for `ms`.
-   * @param name the name of a limit. Default: all limits of the run, and those of the takes around the step `op`
+   * @param name the name of a limit. Default: all limits of the run, of the step `op`, and of the takes around it
    */
   hold(run: Run, op: string, ms: number, name: string | undefined): void {
     const { data } = run;
     const demands = demandsOf(this.#runtime.registry.find(data), this.#runtime);
     const taken = placesAround(run, op).flatMap(({ take }) => take.Needs ?? []);
+    const own = needsOfStep(run, op).filter(
+      ({ Limit }) => name === undefined || readRuleId(Limit)?.name === partOf(name),
+    );
     const needs = [
       ...demands.flatMap(({ limit, need }) => (limit.name === (name ?? limit.name) ? need : [])),
       ...taken.filter(({ Limit }) => Limit === (name ?? Limit)),
+      ...own,
     ];
     if (needs.length === 0)
       this.#runtime.warn(`${data.process} has no limit${name ? ` ${name}` : ""}, so a step cannot hold its queue`);
+    this.#rest(needs, ms);
+  }
+
+  /** Lets nothing pass the own limits of the step `op` for `ms`. */
+  holdStep(run: Run, op: string, ms: number): void {
+    this.#rest(needsOfStep(run, op), ms);
+  }
+
+  #rest(needs: readonly NeedBody[], ms: number): void {
     for (const { Limit, Key } of ms > 0 ? needs : []) {
       const before = this.#rests.find((rest) => rest.Limit === Limit && rest.Key === Key);
       const For = `${Math.max(Math.min(Math.ceil(ms), holdMsMax), durationMs(before?.For ?? 0))}ms`;
@@ -77,4 +92,9 @@ export class Notices {
     if (Free) this.#free = [];
     if (Rest) this.#rests = this.#rests.filter((rest) => !Rest.includes(rest));
   }
+}
+
+function needsOfStep({ open }: Run, op: string): readonly NeedBody[] {
+  const step = open.get(op);
+  return (step?.kind === "step" && step.take?.Needs) || [];
 }

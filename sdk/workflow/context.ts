@@ -5,6 +5,7 @@
  * together with others.
  */
 import type { Restored } from "../values/classes.js";
+import type { StepLimits } from "./step-limits.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Case, CaseOptions, ComputedCases, Fired, Received, Selected, Sent } from "../values/cases.js";
 import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
@@ -201,7 +202,7 @@ export interface StepOptions {
 }
 
 /** The options of `p.step`. */
-export interface NotedStepOptions<T> extends StepOptions {
+export interface NotedStepOptions<T> extends StepOptions, StepLimits {
   /**
    * Says how the timeline shows the result. It must not be async. If it throws, the worker warns and stores no notes.
    */
@@ -248,7 +249,8 @@ export interface StepContext {
   readonly lastDetails: Json | undefined;
   /**
    * Sets the backoff before the next attempt, as a provider has asked. Call it before the step throws. That attempt does
-   * not count against `attempts`. After 10,000 such attempts, the run is paused.
+   * not count against `attempts`. After 10,000 such attempts, the run is paused. If the step has a `rate` or a
+   * `concurrency`, nothing passes those limits with the keys of this step for that time, which is at most a day.
    */
   retryAfter(pause: Duration): void;
   /** Like {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */

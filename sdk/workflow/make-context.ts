@@ -46,6 +46,7 @@ import { otherRun } from "./other-runs.js";
 import { afterRace } from "./races.js";
 import { recorded } from "./recorded.js";
 import { leaveRequests, request } from "./requests.js";
+import { conflictIn } from "./step-limits.js";
 import { endless, racing, running, waiting } from "./waiting.js";
 
 const deferInLoopText =
@@ -233,6 +234,9 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
     step: (name, code, options = {}) => {
       const label = labelOf({ kind: "step", name });
       instance.checkOptions(label, options, notedStepKinds, run.journal.get(opAhead(scope)) !== undefined);
+      const conflict = (options.rate ?? options.concurrency) && conflictIn(options);
+      const refusal = conflict && instance.turns.refuse(`${label}: ${conflict}`);
+      if (refusal) throw refusal;
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
       return running(

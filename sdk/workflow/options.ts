@@ -2,6 +2,8 @@
  * The kinds of the options that definitions and workflow code give. values/options.ts checks them.
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
+import type { LimitKind } from "../../protocol/frozen/limits.js";
+import { parseBound } from "../../protocol/limits.js";
 import { runKinds } from "../values/start.js";
 import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
 import { flag, isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
@@ -77,7 +79,28 @@ const policyKinds: KindsOf<RetryPolicy> = {
 };
 
 export const stepKinds: KindsOf<StepOptions> = { retry: group(policyKinds), timeout: timeLimit, heartbeat: timeLimit };
-export const notedStepKinds: KindsOf<NotedStepOptions<never>> = { ...stepKinds, notes: callable };
+/** A limit of 0 would stop the step for good, because no operator can change it. */
+function stepLimitOf(limitKind: LimitKind, is: string): Kind {
+  const limit: Kind = {
+    is,
+    fits: (value) =>
+      (typeof value === "number" || text.fits(value)) &&
+      ![undefined, 0].includes(parseBound(limitKind, value as string)?.count as number),
+    showsText: true,
+  };
+  const key = either(text, kind("a number", Number.isFinite));
+  const weight = kind("a number from 0 on", (value) => Number.isFinite(value) && Number(value) >= 0);
+  const members = { limit: required(limit), key, name: text, weight };
+  const one = either(limit, kind("`{ limit, key }`", isRecord));
+  return { ...limitOptionKinds[limitKind], ...one, fits: (value) => [value].flat().every(one.fits), members };
+}
+
+export const notedStepKinds: KindsOf<NotedStepOptions<never>> = {
+  ...stepKinds,
+  concurrency: stepLimitOf("concurrency", "a whole number from 1 on"),
+  rate: stepLimitOf("rate", `a rate above 0, such as "2/s"`),
+  notes: callable,
+};
 
 export const activityKinds = {
   ...stepKinds,

@@ -10,6 +10,7 @@ import {
   interruptForCase,
   isCall,
   isLateCase,
+  hasAllPlaces,
   isTake,
   lastOp,
   newScope,
@@ -267,7 +268,7 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
   if (bodies.length > casesMax) throw tooMany(instance, `a select has at most ${casesMax} cases`);
   if (isCall(bodies)) return bodies;
-  if (instance.run.code.places.size >= placesMax && bodies.some(isTake))
+  if (hasAllPlaces(instance.run) && bodies.some(isTake))
     throw tooMany(instance, `a run holds at most ${placesMax} takes: call p.free for each, also for those of rates`);
   const { waits, calls } = instance.run.open;
   if (waits - calls >= waitsMax)

@@ -26,15 +26,15 @@ Returned = TypeVar("Returned", covariant=True)
 
 @dataclass(frozen=True)
 class Limit:
-    """A concurrency or rate limit of a workflow or an activity.
+    """A concurrency or rate limit of a workflow, an activity or a step.
 
     If a start leaves out the field in `key`, the constant default of that field counts.
 
     Args:
         limit: A number of runs, or a rate such as `"100/15m"`.
-        key: A field of the input. Each of its values has a limit of its own.
-        weight: A field of the input that says how much of the limit a run takes.
-        name: Workflows and activities whose limits have the same name share that limit.
+        key: A field of the input, or a parameter of a step. Each of its values has a limit of its own.
+        weight: A field of the input, or a parameter of a step, that says how much of the limit a run takes.
+        name: Workflows, activities and steps whose limits have the same name share that limit.
         full: What a new run does at a full limit. By default it waits. See docs/sdk/limits.md.
         attempts: For the rate of an activity: with False, only the first attempt of a task counts.
     """

@@ -13,8 +13,9 @@ from .._large import Large, write_lost
 from .._request import Duration, given, milliseconds
 from .._scalars import INTEGER_MAX
 from .arguments import Arguments
-from .definitions import result_hint_of
+from .definitions import Limits, result_hint_of
 from .plain_data import Copy, is_global
+from .step_limits import StepLimits
 from .tool_context import ToolContext
 from .wire import Wire
 
@@ -70,7 +71,15 @@ def _never(retry: Retry) -> Sequence[str | type[BaseException]]:
 class Definition:
     """What a step shares with the bound methods that are made of it."""
 
-    def __init__(self, function: Callable[..., Any], name: str, retry: Retry | None, times: Wire) -> None:
+    def __init__(
+        self,
+        function: Callable[..., Any],
+        name: str,
+        retry: Retry | None,
+        times: Wire,
+        concurrency: Limits = None,
+        rate: Limits = None,
+    ) -> None:
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(f"The step {name} cannot yield: return a list, or use slct.current_step().publish")
         self.function = function
@@ -80,6 +89,10 @@ class Definition:
         self.wraps_async = is_async(inspect.unwrap(function))
         self.command = {"Name": name, **given(Options=given(retry=write_retry(retry)) | times or None)}
         self.never = _never(retry or Retry())
+        has_limits = concurrency is not None or rate is not None
+        # A key names a parameter of the function that the user has written, below any decorator.
+        written = parameters_of(inspect.unwrap(function)) if has_limits else None
+        self.limits = StepLimits(name, written, concurrency=concurrency, rate=rate) if has_limits else None
 
     @functools.cached_property
     def returns(self) -> Any:

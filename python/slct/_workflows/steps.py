@@ -14,6 +14,7 @@ from .._request import Duration, given, milliseconds
 from .accepted import read_result
 from .arguments import Arguments
 from .blocking import block, can_block
+from .definitions import Limits
 from .execution import Branch, current
 from .outer_variables import outer_changes, read_later, refuse_changes
 from .plain_data import hash_of, iterator_in
@@ -21,6 +22,7 @@ from .step_definitions import Definition, Retry, StepCall
 from .threads import refuse_handed_step
 from .tool_context import context_in
 from .waits import Pending, begin, named, wait
+from .wire import Wire
 
 P = ParamSpec("P")
 Q = ParamSpec("Q")
@@ -116,7 +118,14 @@ class Step(Generic[P, R]):
         refuse_changes(branch.execution, definition.function, self._outer_changes, f"The step {definition.name}")
         arguments = Arguments(args, kwargs)
         call = StepCall(definition, self._bound, arguments, context, read_later() if arguments.can_change else {})
-        return named(_perform(call, args_hash, place), definition.name, place)
+        command = definition.command | {"Args": args_hash}
+        if definition.limits:
+            try:
+                limits = definition.limits.options_for((*self._bound, *args), kwargs)
+                command["Options"] = command.get("Options", {}) | limits
+            except (TypeError, ValueError) as error:
+                branch.execution.refuse_if_new(str(error))
+        return named(_perform(call, command, place), definition.name, place)
 
     def _by_name(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
         """Returns the arguments by their names. It pauses the run if they do not fit the step."""
@@ -143,11 +152,10 @@ def _refuse_iterators(branch: Branch, step: str, arguments: object) -> None:
             branch.execution.refuse_if_new(_ITERATOR.format(step, type(found).__name__))
 
 
-async def _perform(call: StepCall, args_hash: str, place: str | None) -> Any:
+async def _perform(call: StepCall, command: Wire, place: str | None) -> Any:
     definition = call.definition
     branch, returns = begin(f"This call of the step {definition.name}"), definition.returns
     execution = branch.execution
-    command = definition.command | {"Args": args_hash}
     if branch.handled_error is not None:
         command["Handling"] = True
     if execution.has_checked:
@@ -201,6 +209,8 @@ def step(
     retry: Retry | None = None,
     timeout: Duration | None = None,
     heartbeat: Duration | None = None,
+    concurrency: Limits = None,
+    rate: Limits = None,
 ) -> Step[P, T]: ...
 @overload
 def step(
@@ -209,6 +219,8 @@ def step(
     retry: Retry | None = None,
     timeout: Duration | None = None,
     heartbeat: Duration | None = None,
+    concurrency: Limits = None,
+    rate: Limits = None,
 ) -> _Decorator: ...
 def step(
     function: Callable[..., Any] | None = None,
@@ -218,6 +230,8 @@ def step(
     retry: Retry | None = None,
     timeout: Duration | None = None,
     heartbeat: Duration | None = None,
+    concurrency: Limits = None,
+    rate: Limits = None,
 ) -> Any:
     """Makes a step of a function. A run stores its result, and the return hint converts one of another type.
 
@@ -256,12 +270,15 @@ def step(
         retry: The policy for exceptions other than Failure.
         timeout: An attempt fails if it takes longer.
         heartbeat: An attempt fails if it does not call `slct.current_step().heartbeat()` for so long.
+        concurrency: The most attempts that run at once, across all runs and workers. The `key` and the `weight` of a
+            `Limit` name a parameter of the step, or a field of one, as in `"order.tenant"`.
+        rate: The most attempts that begin in a period, such as `"100/m"`. `retry_after` holds both limits for its key.
     """
     times = given(timeout=milliseconds(timeout), heartbeat=milliseconds(heartbeat))
 
     def define(function: Callable[..., Any], /) -> Step[Any, Any]:
         if not callable(function):
             raise TypeError(f"slct.step takes a function, and its options as keywords: {function!r}")
-        return Step(Definition(function, name or function.__name__, retry, times))
+        return Step(Definition(function, name or function.__name__, retry, times, concurrency, rate))
 
     return define if function is None else define(function)

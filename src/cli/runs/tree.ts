@@ -36,6 +36,8 @@ export interface Extent {
 
 /** Entries of a journal that are read in any case, so that the time of most runs can be added up. */
 const entriesMin = 250;
+/** A node reads all items of a map once before it can fold them into one row, and they may have gigabytes. */
+const pageMsMax = 120_000;
 
 type Reader = Pick<Client, "run" | "getTimeline">;
 
@@ -78,7 +80,7 @@ async function readChild(client: Reader, id: string, extent: Extent): Promise<Br
 async function readEnd(client: Reader, ID: string, { last, values, signal }: Extent): Promise<Timeline> {
   const limit = Math.min(Math.max(last, entriesMin), pageMax);
   const items = values === "full" && { items: true };
-  const ask = (page: Page) => client.getTimeline(ID, { ...page, order: "newest", limit, values, ...items, signal });
+  const ask = (page: Page) => client.getTimeline(ID, { ...page, order: "newest", limit, values, ...items, signal, timeoutMs: pageMsMax });
   const read: TimelineOut[] = [];
   let count = 0;
   for await (const page of pages(ask, {})) {

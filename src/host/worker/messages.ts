@@ -8,6 +8,7 @@ import type { ActivityOptions } from "../../../sdk/library/activity.js";
 import type { ScheduleOptions } from "../../../sdk/library/schedules/plan.js";
 import type { BatchOptions, DebounceOptions } from "../../../sdk/library/windows.js";
 import type { SpawnOptions, StepOptions } from "../../../sdk/workflow/context.js";
+import type { StepLimits } from "../../../sdk/workflow/step-limits.js";
 import type { Level } from "../../../sdk/workflow/log.js";
 import type { CheckReport } from "../../../sdk/worker/check/report.js";
 
@@ -116,7 +117,7 @@ export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
   | {
       readonly Do: "step";
       readonly Name: string;
-      readonly Options?: StepOptions;
+      readonly Options?: StepOptions & StepLimits;
       readonly Args?: string;
       readonly Checkpoint?: boolean;
       readonly Handling?: boolean;

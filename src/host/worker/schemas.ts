@@ -64,6 +64,7 @@ const retry = object(
   },
 );
 const stepOptions = { retry, timeout: ms, heartbeat: ms };
+const stepLimits = listOf(object({ limit: name }, { key: text, name, weight: ms }));
 const startOptions = { id: text, startAt: ms, priority: whole, labels: texts, headers: texts, within: ms };
 const start = object(
   { Op: name, Name: name },
@@ -92,7 +93,12 @@ const wireCase = object(
 const commands: Record<Command["Do"], SchemaObject> = {
   step: object(
     { Op: name, Name: name },
-    { Options: object({}, stepOptions), Args: { ...name, maxLength: 64 }, Checkpoint: flag, Handling: flag },
+    {
+      Options: object({}, { ...stepOptions, concurrency: stepLimits, rate: stepLimits }),
+      Args: { ...name, maxLength: 64 },
+      Checkpoint: flag,
+      Handling: flag,
+    },
   ),
   select: object({ Op: name, Cases: listOf(wireCase) }, { Choice: oneOf("random", "order"), Group: name }),
   call: start,
