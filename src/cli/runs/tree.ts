@@ -80,7 +80,8 @@ async function readChild(client: Reader, id: string, extent: Extent): Promise<Br
 async function readEnd(client: Reader, ID: string, { last, values, signal }: Extent): Promise<Timeline> {
   const limit = Math.min(Math.max(last, entriesMin), pageMax);
   const items = values === "full" && { items: true };
-  const ask = (page: Page) => client.getTimeline(ID, { ...page, order: "newest", limit, values, ...items, signal, timeoutMs: pageMsMax });
+  const ask = (page: Page) =>
+    client.getTimeline(ID, { ...page, order: "newest", limit, values, ...items, signal, timeoutMs: pageMsMax });
   const read: TimelineOut[] = [];
   let count = 0;
   for await (const page of pages(ask, {})) {
