@@ -69,7 +69,7 @@ test("more steps than a state has selects keep to their concurrency, and a backl
     running.now -= 1;
     running.done += 1;
   };
-  const job = workflow("job", { version: 1 }, async (p, _: string) => {
+  const job = workflow<string, unknown>("job", { version: 1 }, async (p) => {
     const all = Array.from({ length: 1100 }, () => p.step("ask", work, { concurrency: { limit: 40, key: "a" } }));
     const note = () => void (running.doneBeforeOther = running.done);
     await Promise.all([...all, p.step("ask", note, { concurrency: { limit: 40, key: "b" } })]);
@@ -110,7 +110,7 @@ test.for(["failure", "backoff", "cancellation", "lost race"])("a %s frees the pe
 test("a deployment adds and removes the limit of a step under an open run, whose key stays", async () => {
   const keys: string[] = [];
   const version = (options: Options) =>
-    workflow("job", { version: 1 }, async (p, _: string) => {
+    workflow<string, unknown>("job", { version: 1 }, async (p) => {
       await p.step("ask", () => null, options);
       await p.sleep("1m");
       const ask = ({ idempotencyKey }: StepContext) => {

@@ -1,6 +1,5 @@
 /** A worker keeps only the newest results of a run in memory, and nothing else notices that. */
 import { expect, test } from "vitest";
-import type { JournalEntry } from "../../../../runs/format/run.js";
 import { Journal } from "../../../../sdk/interpreter/journal.js";
 import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { heldLengthMax, shelvedIn } from "../../../../sdk/values/shelf.js";
@@ -16,7 +15,7 @@ const child = workflow("child", { version: 1 }, (_, n: number) => Promise.resolv
 test("a journal holds a bounded length of stored results, and all that are not stored", () => {
   const journal = new Journal([], true);
   const heldCount = () => journal.entries.filter((entry) => !shelvedIn(entry)).length;
-  for (let n = 0; n < 200; n++) journal.add({ op: `1.${n}.1`, is: "step embed", value: textOf(n) } as JournalEntry);
+  for (let n = 0; n < 200; n++) journal.add({ op: `1.${n}.1`, is: "step embed", value: textOf(n) });
   expect(heldCount()).toBe(200);
   journal.stored({ keep: 0, add: journal.entries });
   expect(heldCount()).toBe(Math.floor(heldLengthMax / 100_000) + 1);
