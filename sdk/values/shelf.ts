@@ -45,7 +45,9 @@ export function hasResult(entry: JournalEntry): boolean {
 
 /** The result in such an entry. */
 export function resultIn(entry: JournalEntry): unknown {
-  return "value" in entry ? entry.value : (entry as { readonly data?: { readonly value?: Json } | null }).data?.value;
+  const read = readEntry(entry);
+  if (read.kind === "wait") return (read.data as { readonly value?: Json } | null | undefined)?.value;
+  return read.kind === "step" ? read.result?.value : undefined;
 }
 
 export function shelvedIn(entry: JournalEntry): Shelved | undefined {
