@@ -92,6 +92,14 @@ export class LeaseHandle {
     return arrival !== undefined && isWanted(arrival) ? this.#arrivals.shift() : undefined;
   }
 
+  /** The ends of steps that {@link ready} would give next. */
+  *arrivedEnds(): Iterable<StepEnd> {
+    for (const arrival of this.#arrivals) {
+      if (typeof arrival === "function" || !("op" in arrival)) return;
+      yield arrival;
+    }
+  }
+
   /** Wakes {@link next}. Without an arrival, `next` asks `hasOther` again. */
   wake(arrival?: Arrival): void {
     if (arrival) this.#arrivals.push(arrival);

@@ -1,8 +1,9 @@
 /**
  * Gets the commands for each turn of one execution from the worker.
  *
- * In a replay it sends the following turns ahead, and checks each of these guesses when the run gets there. After a wrong guess
- * the worker's code is in a wrong state. So a new execution gets the turns so far, and the replay continues without guesses.
+ * It sends the following turns ahead, and checks each of these guesses when the run gets there. After a wrong guess the
+ * worker's code is in a wrong state. In a replay, a new execution then gets the turns so far, and the replay continues without
+ * guesses. Later the turns so far are not kept, so the caller must replay the run.
  */
 import type { Link } from "./link.js";
 import type { Command } from "./messages.js";
@@ -47,19 +48,31 @@ export class Dialogue {
     this.number = numbers.take();
   }
 
-  /** @throws SlctError when the session ends */
-  async commandsFor(turn: Turn, situation: Situation, guesses: () => Iterable<Turn>): Promise<readonly Command[]> {
+  /** Whether the worker has got new results that the run has still to give. */
+  get isAhead(): boolean {
+    return this.#answered.length > 0 && this.#history === undefined;
+  }
+
+  /** Gives undefined after a wrong guess that needs a replay. @throws SlctError when the session ends */
+  async commandsFor(
+    turn: Turn,
+    situation: Situation,
+    guesses: () => Iterable<Turn>,
+  ): Promise<readonly Command[] | undefined> {
     const [guess, answer] = this.#answered.pop() ?? [];
-    if (guess !== undefined && guess !== turn) await this.#beginAgain();
+    if (guess !== undefined && guess !== turn) {
+      if (this.#history === undefined) return undefined;
+      await this.#beginAgain();
+    }
     this.#historyLength += turn.length;
     this.#mayGuess &&= situation.isReplay && (guess === turn || this.#historyLength <= historyLengthMax);
     this.#history = this.#mayGuess ? (this.#history ?? { situation, turns: [] }) : undefined;
     this.#history?.turns.push(turn);
-    if (guess === turn) return answer as readonly Command[];
-    const turns = this.#mayGuess ? this.#fitting(turn, guesses()) : [turn];
+    if (guess === turn) return answer;
+    const turns = this.#mayGuess || !situation.isReplay ? this.#fitting(turn, guesses()) : [turn];
     const [commands, ...later] = await this.#ask(turns, situation);
     this.#answered = later.map((one, at) => [turns[at + 1] as Turn, one] as const).reverse();
-    return commands as readonly Command[];
+    return commands;
   }
 
   forget(): void {
@@ -99,7 +112,7 @@ export class Dialogue {
           const { length } = message.Turns;
           if (length > turns.length) throw wrong(`question ${message.N} has ${turns.length} turns, not ${length}`);
           const used = length < turns.length ? length : Math.max(length, this.#window);
-          this.#window = Math.min(ahead.turnsMax, 2 * used + ahead.turnsMin);
+          this.#window = Math.min(ahead.turnsMax, 2 * used + (isReplay ? ahead.turnsMin : 0));
           resolve(message.Turns);
           return true;
         },

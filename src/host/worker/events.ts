@@ -1,5 +1,5 @@
 /**
- * Writes the events of a run, and guesses those that its replay has still to give. A guess is right only if it is the same text.
+ * Writes the events of a run, and guesses those that it has still to give. A guess is right only if it is the same text.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { isOperation, readEntry, type WaitEntry } from "../../../runs/format/format.js";
@@ -7,7 +7,7 @@ import { resultOwner } from "../../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.js";
 import { parseLabel } from "../../../runs/format/operation.js";
 import { placeName, type JournalEntry, type StoredSignal } from "../../../runs/format/run.js";
-import { clockAfter, comingEntries, drawingEpoch, type Run } from "../../../sdk/interpreter/for-code.js";
+import { clockAfter, drawingEpoch, type Run } from "../../../sdk/interpreter/for-code.js";
 import { readError } from "../../../sdk/values/errors.js";
 import { shelvedIn } from "../../../sdk/values/shelf.js";
 import { wireErrorOf } from "./errors.js";
@@ -23,12 +23,16 @@ export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: num
 }
 
 /**
- * The turns that follow in a replay, as far as the journal tells them.
+ * The turns that these entries will begin, as far as the entries tell them.
  * @param isHidden the code does not get the result of this operation as it is
  */
-export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iterable<string> {
+export function* guessedTurns(
+  run: Run,
+  entries: Iterable<JournalEntry>,
+  isHidden: (op: string) => boolean,
+): Iterable<string> {
   let { clock } = run.code;
-  for (const entry of comingEntries(run)) {
+  for (const entry of entries) {
     const read = readEntry(entry);
     if (!isOperation(entry.op) || isHidden(entry.op) || shelvedIn(entry)) return;
     clock = clockAfter(clock, entry, run.durable.loops);

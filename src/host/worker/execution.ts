@@ -2,7 +2,16 @@
  * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
  */
 import { present } from "../../../protocol/frozen/present.js";
-import { brokenBy, isOver, iterationOf, passedBy, readClock, useEpoch } from "../../../sdk/interpreter/for-code.js";
+import {
+  arrivedEntries,
+  brokenBy,
+  comingEntries,
+  isOver,
+  iterationOf,
+  passedBy,
+  readClock,
+  useEpoch,
+} from "../../../sdk/interpreter/for-code.js";
 import type { StepContext } from "../../../sdk/workflow/context.js";
 import { withOrigin } from "../../../sdk/workflow/sites.js";
 import type { Instance, OwnContext, RemoteCode } from "../../../sdk/workflow/instance.js";
@@ -37,6 +46,7 @@ const messageWeight = 150;
 
 export class Execution implements RemoteCode {
   mayStay = true;
+  isMisled = false;
   /** The ID of the run that it executes. */
   readonly id: string;
   /** Settles as the function in the worker does. */
@@ -48,6 +58,8 @@ export class Execution implements RemoteCode {
   readonly #commands: Commands;
   /** The events of the current turn, as JSON. */
   #events: string[] = [];
+  /** The operation that the last event answers. */
+  #answered: string | undefined;
   #weight = 0;
   /** The weights of the results that the journal still has in memory, by operation. */
   readonly #results = new Map<string, number>();
@@ -97,6 +109,10 @@ export class Execution implements RemoteCode {
 
   get hasLeftWork(): boolean {
     return this.#commands.leftKey !== undefined;
+  }
+
+  get isAhead(): boolean {
+    return this.#dialogue.isAhead;
   }
 
   uncaughtErrors(): Promise<unknown[]> {
@@ -163,6 +179,7 @@ export class Execution implements RemoteCode {
     const isResult = text.length > smallLengthMax && "Op" in event && given !== undefined && hasPassingResult(given);
     this.#branches.weigh((isResult ? 0 : weightOf(text)) + messageWeight, branch);
     if (isResult && !shelvedIn(given)) this.#weighResult(given.op, weightOf(text));
+    this.#answered = "Op" in event ? event.Op : undefined;
     if (this.#events.push(text) > 1) return;
     this.#instance.turns
       .between(() => this.#exchange())
@@ -172,10 +189,29 @@ export class Execution implements RemoteCode {
 
   async #exchange(): Promise<readonly Command[]> {
     const { run } = this.#instance;
-    const turn = `[${this.#events.splice(0).join(",")}]`;
+    const events = this.#events.splice(0);
     if (isOver(run) || this.#isClosed) return [];
     const situation = { isReplay: run.isReplay, moved: passedBy(run) };
-    return this.#dialogue.commandsFor(turn, situation, () => guessedTurns(run, (op) => this.#commands.hides(op)));
+    const guesses = () => (run.isReplay ? this.#recordedTurns() : this.#arrivedTurns(events.length));
+    const commands = await this.#dialogue.commandsFor(`[${events.join(",")}]`, situation, guesses);
+    if (commands) return commands;
+    this.isMisled = true;
+    // Each further wrong guess would cost another replay.
+    this.#instance.mayLookAhead = false;
+    throw new Error("the host has sent a wrong event ahead");
+  }
+
+  #recordedTurns(): Iterable<string> {
+    const { run } = this.#instance;
+    return guessedTurns(run, comingEntries(run), (op) => this.#commands.hides(op));
+  }
+
+  /** Only the turn of a result is surely followed by that of the next result. The host itself may answer after others. */
+  #arrivedTurns(eventCount: number): Iterable<string> {
+    const { run, mayLookAhead, followingEnds = [] } = this.#instance;
+    if (!mayLookAhead || eventCount > 1 || this.#answered !== run.code.given?.op) return [];
+    const isHidden = (op: string) => this.#commands.hides(op) || this.#branches.operation(op)?.waits?.[0] !== op;
+    return guessedTurns(run, arrivedEntries(run, followingEnds), isHidden);
   }
 
   #perform(commands: readonly Command[]): void {
