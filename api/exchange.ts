@@ -119,6 +119,8 @@ export interface Outlet {
    * @throws SlctError `bad_request` on an upgraded connection
    */
   readonly http: ServerResponse;
+  /** Only a request on an upgraded connection has this. */
+  readonly parts?: Parts;
   /** Undefined if the request has no body. @throws SlctError `too_large`, `unsupported_media_type` */
   receiveBody(): Promise<Buffer | undefined>;
   warn(warning: string): void;
@@ -129,6 +131,14 @@ export interface Outlet {
   send(reply: Reply, isRead: boolean): void;
   /** Sends the error as the response, and aborts `signal`. */
   fail(error: unknown): void;
+}
+
+/** What both sides can send between a request and its response. */
+export interface Parts {
+  /** Resolves when the part is flushed or lost. */
+  write(body: string): Promise<void>;
+  /** Gets the parts of the client. If it returns a promise, the connection is not read until that resolves. */
+  onPart: ((body: Uint8Array) => Promise<void> | undefined) | undefined;
 }
 
 export interface Inner {

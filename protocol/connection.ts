@@ -12,6 +12,8 @@ export const connectionProtocol = "slct/2";
 export interface MessageLimits {
   readonly headBytesMax: number;
   readonly bodyBytesMax: number;
+  /** Default: `bodyBytesMax`. */
+  readonly partBytesMax?: number;
 }
 
 /** A larger request goes by plain HTTP. */
@@ -34,23 +36,32 @@ export type RequestHead = readonly [
   headers: HeaderValues,
 ];
 
+/** Belongs to an open `POST /session`. The node sends lines in it, and the client one list of messages. */
+export type PartHead = readonly [bodyBytes: number, kind: "part", number: number];
+
 /** `cancel` does to one request what the end of its connection would do. That request gets no response. */
 export type ClientHead =
-  RequestHead | readonly [bodyBytes: 0, kind: "cancel", number: number] | readonly [bodyBytes: 0, kind: "ping"];
+  | RequestHead
+  | PartHead
+  | readonly [bodyBytes: 0, kind: "cancel", number: number]
+  | readonly [bodyBytes: 0, kind: "ping"];
 
 /** After `close`, a client sends its new requests elsewhere. It ends the connection when the open ones are over. */
 export type NodeHead =
   | readonly [bodyBytes: number, kind: "response", number: number, status: number, headers: HeaderValues]
+  | PartHead
   | readonly [bodyBytes: 0, kind: "pong" | "close"];
 
 export function isClientHead(head: readonly unknown[]): head is ClientHead {
   const [bodyBytes, kind, number, method, url, headers] = head;
+  if (kind === "part") return isWhole(number);
   if (kind !== "request") return bodyBytes === 0 && (kind === "ping" || (kind === "cancel" && isWhole(number)));
   return isWhole(number) && matches(method, /^[A-Z]+$/) && matches(url, /^\/[!-~]*$/) && areHeaders(headers);
 }
 
 export function isNodeHead(head: readonly unknown[]): head is NodeHead {
   const [bodyBytes, kind, number, status, headers] = head;
+  if (kind === "part") return isWhole(number);
   if (kind !== "response") return bodyBytes === 0 && (kind === "pong" || kind === "close");
   return isWhole(number) && isWhole(status) && areHeaders(headers);
 }
@@ -130,7 +141,8 @@ export class MessageReader<Head extends ClientHead | NodeHead> {
 
   #parseHead(line: Uint8Array): Head {
     const head: unknown = JSON.parse(utf8.decode(line));
-    if (!Array.isArray(head) || !isWhole(head[0]) || head[0] > this.#limits.bodyBytesMax)
+    const { bodyBytesMax, partBytesMax = bodyBytesMax } = this.#limits;
+    if (!Array.isArray(head) || !isWhole(head[0]) || head[0] > (head[1] === "part" ? partBytesMax : bodyBytesMax))
       throw new Error("the head of a message has no valid length");
     const fields: readonly unknown[] = head;
     if (!this.#isHead(fields)) throw new Error("the head of a message is not valid");

@@ -10,8 +10,7 @@ import type { End } from "../sessions/host.js";
 import { noSession } from "../sessions/sessions.js";
 
 export async function openSession(exchange: Exchange): Promise<undefined> {
-  const { api, caller } = exchange;
-  const res = exchange.res.http;
+  const { api, caller, req, res } = exchange;
   const { sessions, node } = api;
   if (caller && visibleTo(caller).length === 0) throw sessionRefusal(caller.name);
   if (sessions === undefined) {
@@ -19,13 +18,16 @@ export async function openSession(exchange: Exchange): Promise<undefined> {
     throw new SlctError("not_found", `This node runs no host for sessions. ${help}`);
   }
   if (!node.ready()) throw new SlctError("no_leader", "This node is not ready. Open the session at another node.");
+  const opening = res.parts
+    ? { req, res, parts: res.parts }
+    : { req: res.http.req, res: res.http, headers: streamHeaders(exchange, linesType) };
   const ended = new AbortController();
   const end = (why: End) => ended.abort(why);
   const unwatch = api.isolation.watch(() => end({ code: "no_leader", reason: cutOffReason }));
   try {
     await api.access.asWait(
-      res.req,
-      () => sessions.serve({ req: res.req, res, headers: streamHeaders(exchange, linesType), signal: ended.signal }),
+      req,
+      () => sessions.serve(opening, ended.signal),
       () => end({ code: "unauthorized", reason: "The token of this session is no longer valid." }),
     );
   } finally {

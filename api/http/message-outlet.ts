@@ -3,7 +3,7 @@
  */
 import type { NodeHead } from "../../protocol/connection.js";
 import { Ending } from "../ending.js";
-import { standingHeaders, warningsMax, type Api, type Outlet, type Reply } from "../exchange.js";
+import { standingHeaders, warningsMax, type Api, type Outlet, type Parts, type Reply } from "../exchange.js";
 import { errorHeaders, problemBody, toProblem } from "../problem.js";
 import { checkMediaType } from "../wire/body.js";
 import type { Asked } from "../wire/query.js";
@@ -15,27 +15,39 @@ interface Received {
   readonly body: Buffer;
   /** With `mayRefuse`, it throws if the connection has no room for the response. */
   readonly respond: (head: NodeHead, body: Buffer | string, mayRefuse: boolean) => void;
+  readonly writePart: (number: number, body: string) => Promise<void>;
 }
 
-export class MessageOutlet implements Outlet {
+export class MessageOutlet implements Outlet, Parts {
   readonly signal = new Ending();
   readonly number: number;
   readonly req: Asked;
   readonly body: Buffer;
+  onPart: Parts["onPart"];
   readonly #api: Api;
+  readonly #writePart: Received["writePart"];
   readonly #respond: Received["respond"];
   #warnings: Set<string> | undefined;
 
-  constructor(api: Api, { number, req, body, respond }: Received) {
+  constructor(api: Api, { number, req, body, respond, writePart }: Received) {
     this.number = number;
     this.req = req;
     this.body = body;
     this.#api = api;
     this.#respond = respond;
+    this.#writePart = writePart;
   }
 
   get http(): never {
     return refuse("This request or its response is a stream. Send it by plain HTTP.");
+  }
+
+  get parts(): Parts {
+    return this;
+  }
+
+  write(body: string): Promise<void> {
+    return this.signal.aborted ? Promise.resolve() : this.#writePart(this.number, body);
   }
 
   receiveBody(): Promise<Buffer | undefined> {

@@ -2,7 +2,8 @@
  * The node's end of one upgraded connection (protocol/connection.ts): its messages, its limits and its end.
  *
  * Each request goes to the function that also serves plain HTTP. An open request never keeps the next one from being
- * read, so waits cannot starve commits. Reading pauses only while the client does not read, or to let others run.
+ * read, so waits cannot starve commits. Reading pauses only while the client does not read, while the host is behind
+ * with the parts of a session, or to let others run.
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -44,11 +45,15 @@ export class Upgraded {
   readonly #socket: Socket;
   /** The headers of the upgrade. Its token is checked again for each request. */
   readonly #headers: Asked["headers"];
-  readonly #reader = new MessageReader(requestLimits, isClientHead);
+  readonly #reader: MessageReader<ClientHead>;
   /** The requests whose handlers have not ended, by their numbers. */
   readonly #open = new Map<number, MessageOutlet>();
   /** The open requests that have not begun. The socket is paused while there are any. */
   readonly #queue: MessageOutlet[] = [];
+  /** The parts that their requests have not taken yet. */
+  readonly #parts: (readonly [number: number, body: Uint8Array])[] = [];
+  /** A request takes no further part for now. The socket is paused meanwhile. */
+  #isHeld = false;
   #openBytes = 0;
   #requestCount = 0;
   #leftInTurn = requestsPerTurn;
@@ -65,6 +70,7 @@ export class Upgraded {
     this.#options = options;
     this.#socket = socket;
     this.#headers = headers;
+    this.#reader = new MessageReader({ ...requestLimits, partBytesMax: api.rules.limits.bodyBytesMax }, isClientHead);
     if (socket.destroyed) return;
     const timer = setInterval(() => this.#checkTime(), options.checkingIntervalMs).unref();
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
@@ -111,11 +117,26 @@ export class Upgraded {
     if (!hadBegun || messages.length > 0) this.#sinceMs = performance.now();
     for (const { head, body } of messages) {
       if (head[1] === "request") this.#accept(head, body);
+      else if (head[1] === "part") this.#parts.push([head[2], body]);
       else if (head[1] === "cancel") this.#cancel(head[2]);
       else this.#write([0, "pong"]);
     }
-    this.#beginQueued();
+    this.#passParts();
     if (this.#reader.hasBegun) this.#showLife();
+  }
+
+  /** A part is dropped if its request has ended or takes none. */
+  #passParts(): void {
+    for (let part; !this.#isHeld && (part = this.#parts.shift());) {
+      const [number, body] = part;
+      const taking = this.#open.get(number)?.onPart?.(body);
+      this.#isHeld = taking !== undefined;
+      void taking?.then(() => {
+        this.#isHeld = false;
+        this.#passParts();
+      });
+    }
+    this.#beginQueued();
   }
 
   /** On a slow link, the ping of a client is stuck behind its own upload. So the node responds to the upload itself. */
@@ -131,7 +152,13 @@ export class Upgraded {
     const headers = Object.assign({}, this.#headers, own, { "content-length": String(bodyBytes) });
     const req = { method, url, headers, socket: this.#socket };
     // The body is copied, or a small value that stays in memory would keep its whole chunk there.
-    const outlet = new MessageOutlet(this.#api, { number, req, body: Buffer.from(body), respond: this.#respond });
+    const outlet = new MessageOutlet(this.#api, {
+      number,
+      req,
+      body: Buffer.from(body),
+      respond: this.#respond,
+      writePart: this.#writePart,
+    });
     try {
       checkDeclared(req, this.#api.rules.limits);
       if (this.#open.size >= openMax.requests || this.#openBytes + bodyBytes > openMax.bytes)
@@ -159,7 +186,7 @@ export class Upgraded {
     this.#leftInTurn -= next.length;
     if (next.length > 0) this.#awaitTurnEnd();
     for (const outlet of next) this.#options.stalls.unlessAbandoned(outlet.req, () => void this.#serve(outlet));
-    if (this.#queue.length > 0 || !isReading) socket.pause();
+    if (this.#queue.length > 0 || !isReading || this.#isHeld) socket.pause();
     else if (socket.isPaused()) {
       this.#sinceMs = performance.now();
       socket.resume();
@@ -179,6 +206,12 @@ export class Upgraded {
     if (sendsAway(this.#api)) this.#announceClose();
     this.#write(head, body);
   };
+
+  /** The host has joined its lines already, so a part does not wait for the end of the turn. */
+  readonly #writePart = (number: number, body: string): Promise<void> =>
+    new Promise((resolve) => {
+      this.#socket.write(headLine([Buffer.byteLength(body), "part", number]) + body, () => resolve());
+    });
 
   #write(head: NodeHead, body: Buffer | string = ""): void {
     const socket = this.#socket;

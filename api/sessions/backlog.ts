@@ -12,6 +12,8 @@ export const smallBytesMax = 64 * 1024;
 /** Large bodies in memory, of all sessions together. */
 const bodiesMax = 16;
 
+type Send = (body: Uint8Array) => Promise<void>;
+
 export class Backlog {
   readonly #limits: Pick<ApiLimits, "bodyBytesMax">;
   readonly #reading = new Lane(bodiesMax);
@@ -22,21 +24,26 @@ export class Backlog {
   }
 
   /** @throws SlctError if the body is missing or cannot be read */
-  pass(req: IncomingMessage, send: (body: Buffer) => Promise<void>): Promise<void> {
-    const read = async (): Promise<undefined> => {
-      const body = await neededBytesOf(req, this.#limits);
-      await (body.length <= smallBytesMax
-        ? send(body)
-        : this.#sending.run<undefined>(() => send(body).then(() => undefined)));
-    };
+  pass(req: IncomingMessage, send: Send): Promise<void> {
+    const read = async (): Promise<undefined> => void (await this.send(await neededBytesOf(req, this.#limits), send));
     return Number(req.headers["content-length"] ?? Infinity) <= smallBytesMax ? read() : this.#reading.run(read);
+  }
+
+  /** For a body that has been read already. */
+  send(body: Uint8Array, send: Send): Promise<void> {
+    return body.length <= smallBytesMax
+      ? send(body)
+      : this.#sending.run<undefined>(() => send(body).then(() => undefined));
   }
 }
 
 export async function neededBytesOf(req: IncomingMessage, limits: Pick<ApiLimits, "bodyBytesMax">): Promise<Buffer> {
   // A destroyed request emits no further event, so reading its body would wait for ever.
   if (req.destroyed) throw new SlctError("bad_request", "The body ended before its end.");
-  const body = await receiveBody(req, limits);
+  return needed(await receiveBody(req, limits));
+}
+
+export function needed(body: Buffer | undefined): Buffer {
   if (body === undefined) throw new SlctError("bad_json", "This request needs a body.");
   return body;
 }

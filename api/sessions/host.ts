@@ -10,6 +10,8 @@ export interface SessionHost {
   open(opener: Opener, body: Uint8Array, outlet: Outlet): Promise<string>;
   /** Resolves when the host has taken the messages. @throws HttpRefusal */
   post(session: string, token: string | undefined, body: Uint8Array): Promise<void>;
+  /** Like `post`, but the caller learns nothing, which saves it a wake-up. An error ends the session. */
+  pass(session: string, token: string | undefined, body: Uint8Array): void;
   /** Does nothing if the session has ended. */
   close(session: string, end: End): void;
 }
@@ -23,7 +25,7 @@ export interface Opener {
 /** The response of a session. */
 export interface Outlet {
   /** Resolves when the lines are flushed or lost. */
-  write(lines: Uint8Array | string): Promise<void>;
+  write(lines: string): Promise<void>;
   end(): void;
 }
 
@@ -31,4 +33,9 @@ export interface Outlet {
 export interface End {
   readonly code: string;
   readonly reason: string;
+}
+
+export function endOf(error: unknown): End {
+  const { code = "internal", message } = error as { code?: string; message: string };
+  return { code, reason: message };
 }

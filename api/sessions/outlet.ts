@@ -1,14 +1,55 @@
 /**
- * The response of one session. Its headers go with the first line, so a refusal can still be a problem document.
+ * The response of one session, by plain HTTP or on an upgraded connection. Nothing is sent before the first line, so a
+ * refusal can still be a problem document.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
+import type { Outlet as Answering, Parts } from "../exchange.js";
 import type { Outlet } from "./host.js";
 
 /** After the end of a session, its worker has this long to read the rest. */
 const lingerMs = 1000;
 
-export class ResponseOutlet implements Outlet {
+export interface SessionOutlet extends Outlet {
   /** Resolves when the response has ended, or its connection is lost. */
+  readonly closed: Promise<void>;
+  /** A worker that does not read must not keep its connection, and the lines that wait there. */
+  cutOffSoon(): void;
+}
+
+/** The connection itself ends when its client does not read. */
+export class PartOutlet implements SessionOutlet {
+  readonly closed: Promise<void>;
+  readonly #res: Answering;
+  readonly #parts: Parts;
+  #close: (() => void) | undefined;
+  #cutOff: NodeJS.Timeout | undefined;
+
+  constructor(res: Answering, parts: Parts) {
+    this.#res = res;
+    this.#parts = parts;
+    this.closed = new Promise((resolve) => (this.#close = resolve));
+    res.signal.addEventListener("abort", () => this.end());
+    if (res.signal.aborted) this.end();
+  }
+
+  write(lines: string): Promise<void> {
+    return this.#close ? this.#parts.write(lines) : Promise.resolve();
+  }
+
+  end(): void {
+    if (this.#close === undefined) return;
+    clearTimeout(this.#cutOff);
+    this.#res.send({ status: 200, body: "" }, false);
+    this.#close();
+    this.#close = undefined;
+  }
+
+  cutOffSoon(): void {
+    if (this.#close) this.#cutOff ??= setTimeout(() => this.end(), lingerMs);
+  }
+}
+
+export class ResponseOutlet implements SessionOutlet {
   readonly closed: Promise<void>;
   readonly #res: ServerResponse;
   readonly #headers: OutgoingHttpHeaders;
@@ -32,7 +73,7 @@ export class ResponseOutlet implements Outlet {
     });
   }
 
-  write(lines: Uint8Array | string): Promise<void> {
+  write(lines: string): Promise<void> {
     if (!this.#begin()) return Promise.resolve();
     return new Promise((resolve) => {
       this.#unflushed.add(resolve);
@@ -49,7 +90,6 @@ export class ResponseOutlet implements Outlet {
     this.cutOffSoon();
   }
 
-  /** A worker that does not read must not keep its connection, and the lines that wait there. */
   cutOffSoon(): void {
     if (!this.#isClosed) this.#cutOff ??= setTimeout(() => this.#res.destroy(), lingerMs);
   }

@@ -6,30 +6,30 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { SlctError } from "../../protocol/errors.js";
 import { bearerOf } from "../access/access.js";
+import type { Outlet, Parts } from "../exchange.js";
 import type { ApiLimits } from "../rules.js";
-import { namedWorkerOf } from "../wire/query.js";
-import { Backlog, neededBytesOf } from "./backlog.js";
-import type { End, Opener, SessionHost } from "./host.js";
-import { ResponseOutlet } from "./outlet.js";
+import { namedWorkerOf, type Asked } from "../wire/query.js";
+import { Backlog, needed, neededBytesOf, smallBytesMax } from "./backlog.js";
+import { endOf, type End, type Opener, type SessionHost } from "./host.js";
+import { PartOutlet, ResponseOutlet, type SessionOutlet } from "./outlet.js";
 
 /** Sessions that the host has been asked for, and has not yet opened or refused. */
 const opensMax = 64;
 /** The bodies of those requests may together be this many times as large as the largest body. */
 const openBodiesMax = 4;
+/** What a part costs on its way to the host, besides its body. */
+const partBytes = 256;
 
 interface Session {
   readonly token: string | undefined;
-  readonly outlet: ResponseOutlet;
+  readonly outlet: SessionOutlet;
   isPosting: boolean;
 }
 
-export interface Opening {
-  readonly req: IncomingMessage;
-  readonly res: ServerResponse;
-  readonly headers: OutgoingHttpHeaders;
-  /** Ends the session. Its reason is an {@link End}. */
-  readonly signal?: AbortSignal;
-}
+/** A request by plain HTTP, or on an upgraded connection. */
+export type Opening =
+  | { readonly req: IncomingMessage; readonly res: ServerResponse; readonly headers: OutgoingHttpHeaders }
+  | { readonly req: Asked; readonly res: Outlet; readonly parts: Parts };
 
 export class Sessions {
   readonly #host: SessionHost;
@@ -47,13 +47,18 @@ export class Sessions {
 
   /**
    * `POST /session`. Resolves when the response has ended.
+   * @param signal ends the session. Its reason is an {@link End}
    * @throws SlctError or HttpRefusal, before anything is written
    */
-  async serve({ req, res, headers, signal }: Opening): Promise<void> {
-    const worker = namedWorkerOf(req);
-    const token = bearerOf(req);
-    const outlet = new ResponseOutlet(res, headers);
-    const name = await this.#admit(req, { worker, token }, outlet);
+  async serve(opening: Opening, signal?: AbortSignal): Promise<void> {
+    const worker = namedWorkerOf(opening.req);
+    const token = bearerOf(opening.req);
+    const [outlet, body] =
+      "parts" in opening
+        ? [new PartOutlet(opening.res, opening.parts), needed(await opening.res.receiveBody())]
+        : [new ResponseOutlet(opening.res, opening.headers), await neededBytesOf(opening.req, this.#limits)];
+    const name = await this.#admit(body, { worker, token }, outlet);
+    if ("parts" in opening) opening.parts.onPart = this.#partTaker(name, token);
     this.#open.set(name, { token, outlet, isPosting: false });
     const onAbort = () => this.#end(name, signal?.reason as End);
     signal?.addEventListener("abort", onAbort);
@@ -78,8 +83,7 @@ export class Sessions {
       await this.#backlog.pass(req, (body) => this.#host.post(name, session.token, body));
       session.isPosting = false;
     } catch (error) {
-      const { code = "internal", message } = error as { code?: string; message: string };
-      this.#end(name, { code, reason: message });
+      this.#end(name, endOf(error));
       throw error;
     }
   }
@@ -91,8 +95,20 @@ export class Sessions {
     await Promise.all([...this.#open.values()].map(({ outlet }) => outlet.closed));
   }
 
-  async #admit(req: IncomingMessage, opener: Opener, outlet: ResponseOutlet): Promise<string> {
-    const body = await neededBytesOf(req, this.#limits);
+  /** Parts get no response. So after each small body's worth of them, the worker is not read until the host has all. */
+  #partTaker(name: string, token: string | undefined): Parts["onPart"] {
+    let unconfirmedBytes = 0;
+    return (body) => {
+      unconfirmedBytes += body.length + partBytes;
+      if (unconfirmedBytes <= smallBytesMax) return void this.#host.pass(name, token, body);
+      unconfirmedBytes = 0;
+      return this.#backlog
+        .send(body, () => this.#host.post(name, token, body))
+        .catch((error: unknown) => this.#end(name, endOf(error)));
+    };
+  }
+
+  async #admit(body: Buffer, opener: Opener, outlet: SessionOutlet): Promise<string> {
     const opening = this.#opening;
     const bytes = body.length;
     if (this.#stopped) throw new SlctError("no_leader", this.#stopped.reason);

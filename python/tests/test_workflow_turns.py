@@ -20,7 +20,7 @@ import slct
 from programs import ROOT, manual_blocks
 from slct._workflows.executions import THREADS_KEPT_MAX
 from slct._workflows.failures import read_failure, write_error
-from slct._workflows.responses import ResponseReader
+from slct._workflows.responses import PartReader, ResponseReader
 from turns import BYTES_MAX, CANCEL, CANCELLED, Played, echo, error, plain, value
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
@@ -569,10 +569,12 @@ def test_a_step_is_an_ordinary_function_outside_of_a_workflow():
         (b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n", b""),
         (b"HTTP/1.1 400 Bad\r\nContent-Length: 4\r\n\r\nab\r\n", b"ab\r\n"),
         (b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;x\r\n\r\n\r\n1\r\nb\r\n0\r\nA: b\r\n\r\n", b"\r\nb"),
+        (b'[2,"part",1]\na\n[0,"close"]\n[1,"part",1]\nb[0,"response",1,200,{}]\n', b"a\nb"),
+        (b'[2,"response",1,403,{}]\n{}', b"{}"),
     ],
 )
 def test_a_response_is_read_in_any_pieces(response, body, size):
-    reader, read = ResponseReader(), b""
+    reader, read = PartReader() if response.startswith(b"[") else ResponseReader(), b""
     for at in range(0, len(response), size):
         assert not reader.is_complete
         read += reader.feed(response[at : at + size])

@@ -25,8 +25,10 @@ from slct._workflows.attempts import REPUBLISH_BYTES_MAX
 class Relay(ExitStack):
     """Passes connections on to a node, until the test cuts them."""
 
-    def __init__(self, endpoint):
+    def __init__(self, endpoint, passes_upgrades=True):
         super().__init__()
+        self.posts = 0
+        self._passes_upgrades = passes_upgrades
         self._target = httpx.URL(endpoint)
         self._server = self.enter_context(socket.create_server(("127.0.0.1", 0)))
         self._open = []
@@ -51,7 +53,8 @@ class Relay(ExitStack):
     def _pump(self, source, sink):
         with suppress(OSError):
             while data := source.recv(65536):
-                sink.sendall(data)
+                self.posts += data.count(b"POST /session/")
+                sink.sendall(data if self._passes_upgrades else data.replace(b"Upgrade: slct/2\r\n", b""))
             sink.shutdown(socket.SHUT_WR)
 
 
@@ -114,6 +117,22 @@ def test_a_step_outlasts_its_session_unless_it_cannot_publish_again(work, cluste
         assert (len(held.attempts), caplog.text.count("has no host")) == (attempts, 1)
         values = list(run.subscribe("words"))
         assert len([one for one in values if not values[-1].supersedes(one)]) == 1
+
+
+@pytest.mark.parametrize("passes_upgrades", [True, False])
+def test_messages_need_requests_only_behind_a_proxy_without_upgrades(work, cluster, passes_upgrades):
+    @slct.step
+    async def repeat(count: int) -> str:
+        return "x" * count
+
+    @slct.workflow(version=1)
+    async def growing() -> list[int]:
+        return [len(await repeat(count)) for count in (1, 10, 100_000)]
+
+    with Relay(cluster.endpoints[0], passes_upgrades) as relay:
+        work(growing, hosts=relay.url)
+        assert work.client.start(growing).result(timeout=PATIENCE) == [1, 10, 100_000]
+        assert relay.posts == 0 if passes_upgrades else relay.posts >= 7
 
 
 def test_a_stop_lets_a_step_end_within_the_grace(work):

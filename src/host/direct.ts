@@ -3,7 +3,7 @@
  */
 import { problems } from "../../api/error-table.js";
 import { HttpRefusal, refusalOf } from "../../api/problem.js";
-import type { SessionHost } from "../../api/sessions/host.js";
+import { endOf, type SessionHost } from "../../api/sessions/host.js";
 import { errorCodes } from "../../protocol/errors.js";
 import type { Host } from "./worker/host.js";
 import { isSlctError } from "../../sdk/values/errors.js";
@@ -12,6 +12,13 @@ export function directHost(host: Host): SessionHost {
   return {
     open: (opener, body, outlet) => refusing(() => host.open(opener, textOf(body), outlet)),
     post: (session, token, body) => refusing(() => host.post(session, token, textOf(body))),
+    pass: (session, token, body) => {
+      try {
+        host.post(session, token, textOf(body));
+      } catch (error) {
+        host.close(session, endOf(error));
+      }
+    },
     close: (session, end) => host.close(session, end),
   };
 }

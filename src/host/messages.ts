@@ -1,5 +1,5 @@
 /**
- * What the thread of a host and the main thread say to each other. Bodies and lines are bytes that only the former parses.
+ * What the thread of a host and the main thread say to each other. Only the former parses bodies and lines.
  */
 import type { End, Opener } from "../../api/sessions/host.js";
 import type { ErrorCode } from "../../protocol/errors.js";
@@ -27,6 +27,7 @@ export type ToThread =
       readonly token: string | undefined;
       readonly body: Uint8Array;
     }
+  | { readonly kind: "pass"; readonly session: string; readonly token: string | undefined; readonly body: Uint8Array }
   | { readonly kind: "close"; readonly session: string; readonly end: End }
   | { readonly kind: "flushed"; readonly outlet: number };
 
@@ -40,7 +41,7 @@ export type FromThread =
       readonly code: ErrorCode;
       readonly message: string;
     }
-  | { readonly kind: "write"; readonly outlet: number; readonly lines: Uint8Array }
+  | { readonly kind: "write"; readonly outlet: number; readonly lines: string; readonly needsFlushed: boolean }
   | { readonly kind: "end"; readonly outlet: number }
   | { readonly kind: "ended"; readonly end: SessionEnd }
   | { readonly kind: "counts"; readonly counts: Counts };

@@ -13,7 +13,7 @@ import { beatMs, type FromThread, type ThreadSettings, type ToThread } from "./m
 
 const port = parentPort as MessagePort;
 const { id, endpoints, memoryBytes, sessionsMax, bodyBytesMax } = workerData as ThreadSettings;
-const tell = (message: FromThread, transfer: ArrayBuffer[] = []) => port.postMessage(message, transfer);
+const tell = (message: FromThread) => port.postMessage(message);
 
 const core = new Host({
   id,
@@ -24,15 +24,20 @@ const core = new Host({
   onEnd: ({ worker, code, reason }) => tell({ kind: "ended", end: { worker, code, reason } }),
 });
 const host = directHost(core);
-const encoder = new TextEncoder();
+/** A session waits for a flush only after this many characters, because each report of one wakes this thread. */
+const unconfirmedLengthMax = 16 * 1024;
 /** For each outlet that is being flushed, the function that reports the end of that flush. */
 const flushing = new Map<number, () => void>();
 
 function outletOf(outlet: number): Outlet {
+  let unconfirmedLength = 0;
   return {
-    write: (text) => {
-      const lines = encoder.encode(text as string);
-      tell({ kind: "write", outlet, lines }, [lines.buffer]);
+    write: (lines) => {
+      unconfirmedLength += lines.length;
+      const needsFlushed = unconfirmedLength > unconfirmedLengthMax;
+      tell({ kind: "write", outlet, lines, needsFlushed });
+      if (!needsFlushed) return Promise.resolve();
+      unconfirmedLength = 0;
       return new Promise((resolve) => flushing.set(outlet, resolve));
     },
     end: () => tell({ kind: "end", outlet }),
@@ -59,6 +64,8 @@ port.on("message", (message: ToThread) => {
     case "open":
     case "post":
       return void respond(message);
+    case "pass":
+      return host.pass(message.session, message.token, message.body);
     case "close":
       return host.close(message.session, message.end);
     case "flushed":

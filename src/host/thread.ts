@@ -84,6 +84,10 @@ export class HostThread implements SessionHost {
     await this.#ask(this.#life, { kind: "post", call: ++this.#calls, session, token, body: new Uint8Array(bytes) });
   }
 
+  pass(session: string, token: string | undefined, bytes: Uint8Array): void {
+    this.#life?.worker.postMessage({ kind: "pass", session, token, body: new Uint8Array(bytes) } satisfies ToThread);
+  }
+
   close(session: string, end: End): void {
     this.#life?.worker.postMessage({ kind: "close", session, end } satisfies ToThread);
   }
@@ -136,6 +140,7 @@ export class HostThread implements SessionHost {
       case "write": {
         const target = life.outlets.get(message.outlet);
         const flushed = target ? write(target, message.lines) : Promise.resolve();
+        if (!message.needsFlushed) return;
         const response: ToThread = { kind: "flushed", outlet: message.outlet };
         return void flushed.then(() => life.worker.postMessage(response));
       }
@@ -193,7 +198,7 @@ function keepAlive({ outlets }: Life): void {
   }
 }
 
-async function write(target: SessionOutlet, lines: Uint8Array | string): Promise<void> {
+async function write(target: SessionOutlet, lines: string): Promise<void> {
   target.idleTicks = undefined;
   await target.outlet.write(lines);
   target.idleTicks = 0;

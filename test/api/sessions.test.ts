@@ -11,7 +11,9 @@ import { defaultLimits } from "../../api/rules.js";
 import type { ApiOptions } from "../../api/server.js";
 import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.js";
 import { Sessions } from "../../api/sessions/sessions.js";
+import { headLine } from "../../protocol/connection.js";
 import { ask, begin, RawWorker } from "../host/raw-worker.js";
+import { rawConnection, requestText, until } from "./connection-fixture.js";
 import { startLocalServer } from "./local-server.js";
 
 /** It takes nothing while it is held, like a thread that is busy. */
@@ -43,6 +45,10 @@ class SlowHost implements SessionHost {
   post(_session: string, _token: string | undefined, body: Uint8Array): Promise<void> {
     this.given.push(body.length);
     return this.#held;
+  }
+
+  pass(_session: string, _token: string | undefined, body: Uint8Array): void {
+    this.given.push(body.length);
   }
 
   close(session: string, { code }: End): void {
@@ -104,6 +110,40 @@ test("large bodies reach the host one at a time, and a small one passes them", a
   expect(host.given).toEqual([70_000, 2]);
   release();
   expect(new Set((await Promise.all(posts)).map(({ status }) => status))).toEqual(new Set([204]));
+});
+
+async function upgradedSession() {
+  const { host, place } = await serve();
+  const connection = await rawConnection(place.url, { "slct-worker": "a" });
+  connection.socket.write(requestText(1, "POST /session", "{}"));
+  await until(() => connection.notices.includes("part"));
+  const send = (...sizes: readonly number[]) =>
+    connection.socket.write(sizes.map((size) => headLine([size, "part", 1]) + " ".repeat(size)).join(""));
+  return { ...connection, host, send };
+}
+
+test("parts reach the host in their order, and wait while it is behind", async () => {
+  const { host, send, socket, responseTo } = await upgradedSession();
+  const release = host.hold();
+  send(1, 2, 70_000, 3);
+  await until(() => host.given.length >= 3);
+  expect(host.given).toEqual([1, 2, 70_000]);
+  release();
+  await until(() => host.given.length === 4);
+  host.close(`${host.id}.1`, { code: "stopped", reason: "" });
+  expect(await responseTo(1)).toMatchObject({ status: 200 });
+  send(4);
+  socket.write(requestText(2, "GET /healthz"));
+  await responseTo(2);
+  expect(host.given).toEqual([1, 2, 70_000, 3]);
+});
+
+test("a part that is too large ends its connection and its session", async () => {
+  const { host, send, closed } = await upgradedSession();
+  send(limits.bodyBytesMax + 1);
+  await closed;
+  await until(() => host.ends.length > 0);
+  expect(host.ends).toEqual(["closed"]);
 });
 
 test("a body that breaks off ends its session, and frees its place", async () => {

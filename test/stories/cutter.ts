@@ -38,6 +38,8 @@ export class Cutter {
 
   constructor(api: string) {
     this.#api = api;
+    // Only plain HTTP lets it see each response of the worker.
+    this.#server.on("upgrade", (_, socket) => socket.destroy());
   }
 
   async listen(): Promise<string> {

@@ -1,8 +1,9 @@
-"""A connection of HTTP/1.1 for the two routes of sessions. A request of httpx costs more than several steps."""
+"""A connection for the two routes of sessions, plain or upgraded. A request of httpx costs more than several steps."""
 
 import asyncio
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import cast
 
 import httpx
@@ -10,10 +11,13 @@ import httpx
 from .._errors import SlctError
 from .._settings import Address, Settings
 from .._unreachable import not_running, unreachable
-from .responses import ResponseReader
+from .responses import PartReader, ResponseReader
 
 CONNECT_MAX = 3.0
+UPGRADE_MAX = 2.0
 REFUSAL_BYTES_MAX = 64 * 1024
+# A larger request needs plain HTTP.
+UPGRADED_BYTES_MAX = 64 * 1024
 
 
 class Connection(asyncio.Protocol):
@@ -37,6 +41,9 @@ class Connection(asyncio.Protocol):
         self.refusal = b""
         self.heard_at = time.monotonic()
         self.is_closed = False
+        self.is_upgraded = False
+        self.has_room = asyncio.Event()
+        self.has_room.set()
 
     async def open(self) -> None:
         if self._address is None or self._address != self._settings.locate(self._endpoint):
@@ -51,19 +58,41 @@ class Connection(asyncio.Protocol):
         except (OSError, asyncio.TimeoutError) as error:
             raise unreachable(self._endpoint, error, self._settings.authority).error from None
 
+    async def upgrade(self) -> bool:
+        """Returns false if the node or a proxy does not take the upgrade. The connection is then closed."""
+        head = b"GET %b/connection HTTP/1.1\r\n%bConnection: upgrade\r\nUpgrade: slct/2\r\n\r\n"
+        with suppress(SlctError, asyncio.TimeoutError):
+            await asyncio.wait_for(self._ask(head % (self._prefix, self._head), None), UPGRADE_MAX)
+            self.is_upgraded = self.response.status == 101
+        if not self.is_upgraded:
+            self.close()
+        return self.is_upgraded
+
     def post(
         self, path: bytes, body: bytes, on_body: Callable[[bytes], object] | None = None
     ) -> "asyncio.Future[None]":
         """The future is done with the response. `on_body` gets the parts of a success."""
+        if self.is_upgraded:
+            head = b'[%d,"request",1,"POST","%b",{}]\n' % (len(body), path)
+        else:
+            head = b"POST %b%b HTTP/1.1\r\n%bContent-Length: %d\r\n\r\n" % (self._prefix, path, self._head, len(body))
+        return self._ask(head + body, on_body)
+
+    def send_part(self, body: bytes) -> None:
+        """Adds to the open request of an upgraded connection."""
+        if self._transport is not None and not self.is_closed:
+            self._transport.write(b'[%d,"part",1]\n%b' % (len(body), body))
+
+    def _ask(self, request: bytes, on_body: Callable[[bytes], object] | None) -> "asyncio.Future[None]":
         assert self._transport is not None
-        self.response, self.refusal, self._on_body = ResponseReader(), b"", on_body
+        self.response = PartReader() if self.is_upgraded else ResponseReader()
+        self.refusal, self._on_body = b"", on_body
         self.heard_at = time.monotonic()
         self._ended = asyncio.get_running_loop().create_future()
         if self.is_closed:
             self._fail("it has closed the connection")
         else:
-            head = b"POST %b%b HTTP/1.1\r\n%bContent-Length: %d\r\n\r\n" % (self._prefix, path, self._head, len(body))
-            self._transport.write(head + body)
+            self._transport.write(request)
         return self._ended
 
     def close(self) -> None:
@@ -75,6 +104,12 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+
+    def pause_writing(self) -> None:
+        self.has_room.clear()
+
+    def resume_writing(self) -> None:
+        self.has_room.set()
 
     def data_received(self, data: bytes) -> None:
         if self._ended is None or self._ended.done():

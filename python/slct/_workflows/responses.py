@@ -1,4 +1,6 @@
-"""Reads a response of HTTP/1.1 from the bytes of a connection, without I/O."""
+"""Reads a response from the bytes of a connection, without I/O: by HTTP/1.1, or as protocol/connection.ts says."""
+
+import json
 
 HEAD_BYTES_MAX = 64 * 1024
 
@@ -38,11 +40,11 @@ class ResponseReader:
         del self._buffer[: end + 4]
         if not first.startswith("HTTP/1."):
             raise ValueError("the response is not HTTP/1.1")
-        if (status := int(first[9:12])) < 200:
+        if (status := int(first[9:12])) < 200 and status != 101:
             return True
         self.status = status
         self.headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
-        if status in (204, 304):
+        if status in (101, 204, 304):
             self._left = 0
         elif "chunked" in self.headers.get("transfer-encoding", "").lower():
             self._is_chunked, self._left = True, 0
@@ -76,6 +78,37 @@ class ResponseReader:
         if self._left is not None:
             self._left -= count
         return part
+
+
+class PartReader(ResponseReader):
+    """Reads the response to the only request of an upgraded connection. Its parts are the body of a success."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._is_last = False
+
+    def feed(self, data: bytes) -> bytes:
+        self._buffer += data
+        parts = []
+        while self._buffer and not self.is_complete:
+            if self._left:
+                parts.append(self._take(len(self._buffer)))
+            elif not self._read_head():
+                break
+            self.is_complete = self._is_last and not self._left
+        return b"".join(parts)
+
+    def _read_head(self) -> bool:
+        if (end := self._buffer.find(b"\n")) < 0:
+            if len(self._buffer) > HEAD_BYTES_MAX:
+                raise ValueError("the head of a message is too long")
+            return False
+        head = json.loads(self._buffer[:end].decode())
+        del self._buffer[: end + 1]
+        self._left = _size(str(head[0]), 10)
+        if head[1] == "response":
+            self.status, self.headers, self._is_last = int(head[3]), dict(head[4]), True
+        return True
 
 
 def _size(text: str, base: int) -> int:

@@ -1,4 +1,7 @@
-"""One session with a host: reads its lines, sends messages in batches, and keeps it alive. It runs in `_background`."""
+"""One session with a host: reads its lines, sends messages in batches, and keeps it alive. It runs in `_background`.
+
+One upgraded connection carries both directions. Where that is not possible, each batch is a request of its own.
+"""
 
 import asyncio
 import functools
@@ -14,7 +17,7 @@ from .._errors import SlctError
 from .._failover import Failed, Response, read_response
 from .._forms import to_json
 from .._settings import Settings
-from .connection import Connection
+from .connection import UPGRADED_BYTES_MAX, Connection
 from .wire import Wire
 
 log = logging.getLogger("slct.worker")
@@ -26,6 +29,10 @@ OPENING_MAX = 15.0
 REQUEST_MAX = 60.0
 TICK = 0.5
 KEEP_ALIVE_AFTER = 1.0
+# A proxy may leave an upgrade unanswered, which must not delay each new session.
+PLAIN_FOR = 60.0
+
+_plain_until: dict[str, float] = {}
 
 _LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warn": logging.WARNING, "error": logging.ERROR}
 
@@ -39,10 +46,12 @@ class Session:
         self._token = settings.current_token
         self._lines = self._connect()
         self._requests = self._connect()
+        self._is_reached = False
         self._path: bytes | None = None
         self._partial: list[bytes] = []
         self._outbox: deque[bytes] = deque()
         self._is_due = asyncio.Event()
+        self._sent_at = time.monotonic()
         self._end: SlctError | None = None
         self._on_message: Callable[[Wire], object] = lambda _: None
 
@@ -76,10 +85,27 @@ class Session:
         The worker leaves the session if `until` raises an SlctError.
         """
         self._on_message = on_message
+        first, began = to_json(declaration), time.monotonic()
+        if len(first) > UPGRADED_BYTES_MAX or began < _plain_until.get(self.endpoint, 0):
+            return await self._run(first, until, upgrades=False)
+        error = await self._run(first, until, upgrades=True)
+        # A node that has no sessions on upgraded connections responds with 400.
+        if self.has_opened or not self._is_reached or (self._lines.is_upgraded and error.status not in (None, 400)):
+            return error
+        self._lines, self._requests = self._connect(), self._connect()
+        error = await self._run(first, until, upgrades=False)
+        if self.has_opened:
+            _plain_until[self.endpoint] = began + PLAIN_FOR
+        return error
+
+    async def _run(self, first: bytes, until: Callable[[], Awaitable[None]] | None, *, upgrades: bool) -> SlctError:
         tasks: list[asyncio.Future[None]] = []
         try:
             await self._lines.open()
-            lines = self._lines.post(b"/session", to_json(declaration), self._read)
+            self._is_reached = True
+            if upgrades and not await self._lines.upgrade():
+                raise SlctError("unreachable", f"{self.endpoint} has not upgraded the connection")
+            lines = self._lines.post(b"/session", first, self._read)
             tasks = [lines, asyncio.ensure_future(self._send_all()), asyncio.ensure_future(self._watch())]
             if until is not None:
                 tasks.append(asyncio.ensure_future(until()))
@@ -124,16 +150,26 @@ class Session:
         self._on_message(message)
 
     async def _send_all(self) -> NoReturn:
-        await self._requests.open()
+        if not self._lines.is_upgraded:
+            await self._requests.open()
         while True:
             await self._is_due.wait()
             self._is_due.clear()
-            if self._requests.is_closed:
-                self._requests = self._connect()
-                await self._requests.open()
-            if self._path is not None:
-                await self._requests.post(self._path, self._batch())
-                self._check(self._requests)
+            if self._path is None:
+                continue
+            if self._lines.is_upgraded:
+                self._lines.send_part(self._batch())
+                await self._lines.has_room.wait()
+            else:
+                await self._post(self._path)
+            self._sent_at = time.monotonic()
+
+    async def _post(self, path: bytes) -> None:
+        if self._requests.is_closed:
+            self._requests = self._connect()
+            await self._requests.open()
+        await self._requests.post(path, self._batch())
+        self._check(self._requests)
 
     def _batch(self) -> bytes:
         messages, size = [], 2
@@ -157,7 +193,7 @@ class Session:
                 raise SlctError("unreachable", f"{self.endpoint} is silent")
             if self.has_old_token:
                 raise SlctError("unauthorized", "The token file has changed")
-            quiet = now - self._requests.heard_at
+            quiet = now - self._sent_at
             if self.has_opened and min(quiet, now - awake_at) > REQUEST_MAX:
                 raise SlctError("timeout", f"{self.endpoint} did not answer in time")
             if quiet >= KEEP_ALIVE_AFTER:
