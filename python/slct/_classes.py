@@ -2,7 +2,7 @@
 
 import functools
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple, TypeVar
 from weakref import WeakValueDictionary
 
@@ -54,9 +54,11 @@ def name_of(kind: type) -> str:
     return name
 
 
-def class_named(name: str, expected: Iterable[type]) -> type | None:
+def class_named(name: str, expected: Sequence[type]) -> type | None:
     """Prefers the classes of a hint and their subclasses. Such a class may be in another module than the stored one."""
     module, _, own_name = name.partition(":")
+    if expected and expected[0].__qualname__ == own_name and expected[0].__module__ == module:
+        return expected[0]
     namesakes = []
     for kind in _with_subclasses(expected):
         if kind.__qualname__ == own_name and kind.__module__ == module:

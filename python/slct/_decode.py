@@ -19,7 +19,7 @@ from . import _pydantic
 from ._classes import registered_by_class
 from ._encode import DEPTH_MAX, encode, invalid, member_path
 from ._errors import SlctError
-from ._fitting import classes_in, fits
+from ._fitting import classes_in, fits, is_exact
 from ._forms import Form, has_forms, plain, revive
 from ._hints import cached, form_of, is_optional, is_subclass
 from ._matching import closest_first, find, for_pydantic
@@ -71,6 +71,8 @@ def decode(value: Any, hint: Any, path: str) -> Any:
 
     Plain JSON cannot set a field with `init=False`, because programs keep such fields from senders.
     """
+    if is_exact(value, hint):
+        return value.copy() if type(value) is list else value
     try:
         reader = _reader(hint)
         read = _as_written(value, hint, path) if isinstance(value, Form) or reader in (_any, _union) else MISSING
@@ -107,8 +109,10 @@ def _as_written(value: Any, hint: Any, path: str) -> Any:
         if is_any:
             raise _unknown(error) from None
         return _as_renamed(error, hint) if reading.is_own and error.stored is value else MISSING
-    is_exact, is_instance = (isinstance(value, Form) and value.name == name for name in ("exact", "class"))
-    if fits(built, hint, is_checked=is_exact) and (is_exact or is_instance or _reader(hint) is not _by_pydantic):
+    name = value.name if isinstance(value, Form) else None
+    if fits(built, hint, is_checked=name == "exact") and (
+        name in ("exact", "class") or _reader(hint) is not _by_pydantic
+    ):
         return built
     expected = [one for one in _records_in(hint) if not issubclass(one, type(built))]
     if reading.is_strict and is_record(type(built)) and not isinstance(built, dict) and expected:

@@ -18,7 +18,8 @@ from uuid import UUID
 from . import _pydantic
 from ._classes import name_of, registered_by_class
 from ._errors import SlctError, describe
-from ._forms import forms_in, is_special, plain, revive, write_bytes, write_escaped
+from ._forms import MARK, forms_in, is_special, plain, revive, write_bytes, write_escaped
+from ._hints import cached
 from ._scalars import INTEGER_MAX, WRITERS, form, write_datetime_as_pydantic
 
 # The service takes 64 levels in a request, and a run needs some of them around its values.
@@ -38,6 +39,7 @@ BASES: dict[type, type] = {
 }
 FACTORIES: dict[str, Any] = {kind.__name__: kind for kind in (list, dict, set, int, float, str, bool)}
 
+_SELF = frozenset({type(None), bool})
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _ADVICE = "Use plain data, a dataclass or a model, or give the class a form with slct.register_form"
 
@@ -118,17 +120,21 @@ class _Writer:
             return form("class", self.write(value.value, path, depth), name=name_of(kind))
         if _pydantic.is_model(kind):
             return self._model(value, path, depth)
-        if dataclasses.is_dataclass(kind):
+        if hasattr(kind, "__dataclass_fields__"):
             return self._dataclass(value, path, depth)
         return self._subclass(value, path, depth)
 
     def _items(self, items: Any, path: str, depth: int) -> list[Any]:
         if _are_plain_numbers(items):
             return list(items)
-        return [self.write(item, f"{path}[{at}]", depth) for at, item in enumerate(items)]
+        return [item if _is_json(item) else self.write(item, f"{path}[{at}]", depth) for at, item in enumerate(items)]
 
     def _members(self, members: Mapping[str, Any], path: str, depth: int) -> dict[str, Any]:
-        return {name: self.write(one, member_path(path, name), depth) for name, one in members.items()}
+        written = dict(members)
+        for name, one in members.items():
+            if not _is_json(one):
+                written[name] = self.write(one, member_path(path, name), depth)
+        return written
 
     def _dict(self, value: dict[Any, Any], path: str, depth: int) -> Any:
         of_key = f"a key of {path}"
@@ -153,6 +159,9 @@ class _Writer:
         return form("map", [list(pair) for pair in zip(keys, members, strict=True)])
 
     def _dataclass(self, value: Any, path: str, depth: int) -> Any:
+        kind = type(value)
+        if (names := _dense_fields(kind)) is not None and tuple(members := vars(value)) == names:
+            return {MARK: "class", "value": self._members(members, path, depth + 1), "name": name_of(kind)}
         declared = {one.name: one for one in dataclasses.fields(value)}
         fields = {name: getattr(value, name) for name in declared if hasattr(value, name)}
         shown = {name: one for name, one in fields.items() if one is not None or declared[name].metadata != SPARSE}
@@ -187,8 +196,13 @@ class _Writer:
 
     def _model_parts(self, model: Any, path: str, depth: int) -> Any:
         kind, extra = type(model), model.__pydantic_extra__ or {}
-        values = {name: vars(model)[name] for name in kind.model_fields if name in vars(model)} | extra
-        dump = _pydantic.dump(model)
+        dump, names, own = _pydantic.dump(model), _pydantic.field_names(kind), vars(model)
+        if not (extra or model.__pydantic_private__) and _is_own_json(kind, own, dump):
+            stored = {MARK: "class", "value": self._members(own, path, depth + 1), "name": name_of(kind)}
+            if unset := [name for name in names if name not in model.__pydantic_fields_set__]:
+                stored["unset"] = unset
+            return stored
+        values = {name: own[name] for name in names if name in own} | extra
         if dump is dataclasses.MISSING:
             dump = {
                 _pydantic.key_of(kind, name): one for name, one in values.items() if not _pydantic.hides(kind, name)
@@ -222,15 +236,50 @@ class _Writer:
             name=name_of(kind),
             fields=fields,
             parsed=parsed,
-            unset=[name for name in kind.model_fields if name not in model.model_fields_set],
+            unset=[name for name in names if name not in model.model_fields_set],
             extra=list(extra),
             private=self._members(model.__pydantic_private__ or {}, path, depth + 1),
             attributes=self._members(others, path, depth + 1),
         )
 
 
+def _is_json(value: Any) -> bool:
+    """Whether it is written as it is. This saves the calls for the most common values."""
+    kind = type(value)
+    return value.isascii() if kind is str else abs(value) <= INTEGER_MAX if kind is int else kind in _SELF
+
+
+@cached
+def _dense_fields(kind: Any) -> tuple[str, ...] | None:
+    """The fields of a dataclass, unless one is sparse, or an instance can have a part outside of its `__dict__`."""
+    fields = dataclasses.fields(kind)
+    is_special = any(one.metadata == SPARSE or hasattr(getattr(kind, one.name, None), "__get__") for one in fields)
+    return None if is_special or _slots_of(kind) or not kind.__dictoffset__ else tuple(one.name for one in fields)
+
+
+def _is_own_json(kind: Any, own: dict[str, Any], dump: Any) -> bool:
+    """Whether a model has only its fields, and the JSON of pydantic shows each of them as it is."""
+    try:
+        return _has_only_fields(kind) and tuple(own) == tuple(dump) == _pydantic.field_names(kind) and dump == own
+    except Exception:
+        # The comparison with an array raises.
+        return False
+
+
+@cached
+def _has_only_fields(kind: Any) -> bool:
+    has_slots = any(not name.startswith("__") for name in _slots_of(kind))
+    return not (has_slots or _pydantic.is_root_model(kind) or _pydantic.has_aliases(kind))
+
+
 def _has_view(written: Any, given: Any) -> bool:
-    return bool(written == given or plain(revive(written)) == given)
+    if written == given:
+        return True
+    # A list of records that have no forms inside is common, and needs no walk.
+    with suppress(TypeError, LookupError):
+        if type(written) is list and [one["value"] for one in written if one[MARK] == "class"] == given != []:
+            return True
+    return bool(plain(revive(written)) == given)
 
 
 def _are_plain_numbers(items: Any) -> bool:

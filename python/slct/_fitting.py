@@ -2,18 +2,21 @@
 
 from collections import abc
 from contextlib import suppress
-from typing import Any, Literal, Union
+from typing import Any, Literal, Union, get_args, get_origin
 
 from . import _pydantic
 from ._hints import cached, form_of, is_subclass
 from ._shapes import entry_hints, fields, is_named_tuple, is_record, is_typed_dict, item_hints
 
 _UNCHANGED = (str, int, bool, type(None), Literal)
+_ATOMS = (str, int, float, bool)
 _STANDARD = ("builtins", "collections", "collections.abc", "typing")
 
 
 def fits(value: Any, hint: Any, *, is_checked: bool) -> bool:
     """`is_checked`: the value is an output already. Otherwise it does not fit where pydantic has a rule for a part."""
+    if is_exact(value, hint):
+        return True
     try:
         return _fits(value, hint, is_checked)
     except NameError:
@@ -48,6 +51,20 @@ def _fits(value: Any, hint: Any, is_checked: bool) -> bool:
         return all(part_fits(key, keys) and part_fits(one, others) for key, one in value.items())
     hints = item_hints(hint, len(value))
     return len(hints) == len(value) and all(map(part_fits, value, hints))
+
+
+def is_exact(value: Any, hint: Any) -> bool:
+    """Whether it has exactly the class of a simple hint, or is a list of such. This saves the walk through a vector."""
+    kinds, is_list = _exact_classes(hint)
+    return type(value) is list and kinds.issuperset(map(type, value)) if is_list else type(value) in kinds
+
+
+@cached
+def _exact_classes(hint: Any) -> tuple[frozenset[type], bool]:
+    is_list = get_origin(hint) is list and len(get_args(hint)) == 1
+    kind = get_args(hint)[0] if is_list else hint
+    is_simple = isinstance(kind, type) and (kind in _ATOMS or (is_record(kind) and not is_typed_dict(kind)))
+    return frozenset([kind] if is_simple else []), is_list and is_simple
 
 
 def _is_instance(value: Any, kind: Any, is_checked: bool) -> bool:

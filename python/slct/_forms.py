@@ -8,7 +8,8 @@ import base64
 import json
 import math
 import re
-from collections.abc import Iterator
+import sys
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
@@ -23,7 +24,7 @@ _KEY = re.compile(r"slctv1~[\w.-]{1,64}~[\w.-]{0,40}~\d{1,15}~[0-9a-f]{24}~[0-9a
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Form:
     """Stands for `{"$slct": name, "value": value, **fields}`."""
 
@@ -37,6 +38,23 @@ _CONTAINERS = frozenset({list, dict, Form})
 
 def to_json(value: Any) -> bytes:
     return _encode(value).encode(errors="backslashreplace")
+
+
+def stored_json(value: Any) -> bytes:
+    """Takes a result of _encode.py. Pydantic prints floats faster, but in its own way, so compare no hashes of this."""
+    if (write := getattr(sys.modules.get("pydantic_core"), "to_json", None)) is not None:
+        # It refuses a lone surrogate.
+        with suppress(Exception):
+            return bytes(write(value))
+    return to_json(value)
+
+
+def from_json(content: bytes) -> Any:
+    """Raises ValueError. It uses the faster parser of pydantic if the program has loaded that."""
+    if (read := getattr(sys.modules.get("pydantic_core"), "from_json", None)) is not None:
+        with suppress(ValueError):
+            return read(content)
+    return json.loads(content.decode())
 
 
 def is_reference(value: Any) -> bool:
@@ -109,26 +127,43 @@ def references_in(value: Any) -> list[dict[str, Any]]:
 
 def revive(value: Any, downloaded: dict[str, Any] | None = None) -> Any:
     """The tree of this JSON. `downloaded` has the trees of its references, by their keys."""
+    return _revive(value, lambda form: (downloaded or {}).get(form[MARK], form))
+
+
+def revive_inline(value: Any) -> Any:
+    """Raises LookupError if the value has a reference, or a part that a codec has written."""
+    return _revive(value, _refuse)
+
+
+def _refuse(_: object) -> Any:
+    raise LookupError
+
+
+def _revive(value: Any, look_up: Callable[[dict[str, Any]], Any]) -> Any:
     if isinstance(value, list):
-        return value if _is_flat(value) else [revive(item, downloaded) for item in value]
+        return value if _is_flat(value) else [_revive(item, look_up) for item in value]
     if not isinstance(value, dict):
         return value
-    if not is_form(value):
-        return {name: revive(member, downloaded) for name, member in value.items()}
-    if has_value(value):
-        fields = {name: revive(member, downloaded) for name, member in value.items() if name != MARK}
-        return Form(value[MARK], fields.pop("value"), fields)
+    is_valued = MARK in value and has_value(value)
+    if is_valued or not is_form(value):
+        members = value.copy()
+        for name, member in value.items():
+            if type(member) in _CONTAINERS:
+                members[name] = _revive(member, look_up)
+        return Form(members.pop(MARK), members.pop("value"), members) if is_valued else members
     # Anyone can send a signal, so the text of a form may be anything.
-    with suppress(ValueError):
+    try:
         if is_bytes(value):
             return base64.b64decode(value["base64"])
         if is_escaped(value):
             return json.loads(value["json"])
-    return (downloaded or {}).get(value[MARK], value)
+    except ValueError:
+        return value
+    return look_up(value)
 
 
 def has_forms(tree: Any) -> bool:
-    if not isinstance(tree, list | dict):
+    if not isinstance(tree, (list, dict)):
         return isinstance(tree, Form)
     members = tree.values() if isinstance(tree, dict) else tree
     return not _is_flat(members) and any(map(has_forms, members))

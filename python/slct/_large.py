@@ -4,6 +4,8 @@ import hashlib
 import json
 import math
 import re
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -15,11 +17,14 @@ from ._fitting import changes_plain_data, fits
 from ._forms import (
     MARK,
     forms_in,
+    from_json,
     hash_in,
     is_bytes,
     is_encoded_for_channel,
     references_in,
     revive,
+    revive_inline,
+    stored_json,
     to_json,
     write_bytes,
 )
@@ -85,7 +90,12 @@ class Large:
 
 
 def pack(
-    value: object, path: str, what: str | None = None, inline_bytes_max: int = INLINE_BYTES_MAX, hint: Any = Any
+    value: object,
+    path: str,
+    what: str | None = None,
+    inline_bytes_max: int = INLINE_BYTES_MAX,
+    hint: Any = Any,
+    write: Callable[[Any], bytes] = to_json,
 ) -> Any:
     """The JSON of a value, or a `Large`. Raises `invalid_value` and `too_large`. `what` names it in a sentence.
 
@@ -102,7 +112,7 @@ def pack(
     may_change = changes_plain_data(hint) or (is_state and has_checks(hint))
     if may_change and not is_record(type(value)) and fits(value, hint, is_checked=is_state):
         wire = form("exact", wire)
-    content = to_json(wire)
+    content = write(wire)
     is_dense = not is_state and not isinstance(wire, str) and content.count(b",") > INLINE_VALUES_MAX
     if len(content) <= inline_bytes_max and not is_dense:
         return wire
@@ -114,7 +124,7 @@ def pack(
 def pack_result(value: object, path: str, what: str, hint: Any = Any) -> Any:
     """Packs the result of a step or an activity. It never raises, because another attempt would repeat the effect."""
     try:
-        return pack(value, path, what, hint=hint)
+        return pack(value, path, what, hint=hint, write=stored_json)
     except SlctError as error:
         return write_lost(error.message)
     except Exception as error:
@@ -144,7 +154,7 @@ def _large(what: str, size: int, content: bytes, is_binary: bool) -> Large:
 def _size_of(wire: Any, content: bytes) -> int:
     if isinstance(wire, str):
         return len(wire) if wire.isascii() else len(wire.encode())
-    forms = forms_in(wire) if _has_mark(content) else ()
+    forms = forms_in(wire) if b'"base64"' in content else ()
     return len(content) - sum(len(form["base64"]) // 4 for form in forms if is_bytes(form))
 
 
@@ -214,13 +224,16 @@ def download(codecs: Codecs, reference: dict[str, Any]) -> Call[Any]:
     try:
         if _ENCODED_CONTENT.match(content):
             return (yield from receive(codecs, json.loads(content)))
-        return revive(json.loads(content)) if _has_mark(content) else json.loads(content)
+        return revive(from_json(content)) if _has_mark(content) else from_json(content)
     except (ValueError, RecursionError) as error:
         raise SlctError("bad_answer", f"The large value {key} cannot be read: {error}") from None
 
 
 def receive(codecs: Codecs, wire: Any) -> Call[Any]:
     """The value that this JSON of the service stands for."""
+    if not codecs:
+        with suppress(LookupError):
+            return revive_inline(wire)
     if is_encoded_for_channel(wire):
         return revive(codecs.decode(wire))
     wire = codecs.decode(wire)

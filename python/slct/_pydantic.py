@@ -24,19 +24,32 @@ _READING = ("__get_pydantic_core_schema__", "union_mode", "coerce_numbers_to_str
 _future_start: ContextVar[float | None] = ContextVar("slct.future_start", default=None)
 
 
+@cached
 def is_model(kind: object) -> bool:
     """A program that has a model has imported pydantic already."""
     base = getattr(sys.modules.get("pydantic"), "BaseModel", None)
     return base is not None and hasattr(kind, "model_dump") and is_subclass(kind, base)
 
 
+@cached
 def is_record(kind: Any) -> bool:
     """Whether this is a model or a dataclass of pydantic."""
     return is_model(kind) or (isinstance(kind, type) and "__pydantic_fields__" in vars(kind))
 
 
+@cached
 def is_root_model(kind: Any) -> bool:
     return bool(getattr(kind, "__pydantic_root_model__", False))
+
+
+@cached
+def field_names(model: Any) -> tuple[str, ...]:
+    return tuple(model.model_fields)
+
+
+@cached
+def has_aliases(model: Any) -> bool:
+    return any(key_of(model, name) != name for name in model.model_fields)
 
 
 def key_of(model: Any, name: str) -> str:

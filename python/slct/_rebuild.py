@@ -3,6 +3,7 @@
 import base64
 import copy
 import dataclasses
+import functools
 import inspect
 from collections import defaultdict, deque
 from collections.abc import Callable
@@ -16,12 +17,16 @@ from ._encode import BASES, FACTORIES, base_of, invalid, member_path
 from ._errors import SlctError
 from ._fitting import classes_in, fits
 from ._forms import Form, has_forms, plain
+from ._hints import cached
 from ._matching import find
 from ._scalars import READERS
 from ._shapes import Field, fields
 
 _MISSING = dataclasses.MISSING
 _IMMUTABLE = (tuple, frozenset, bytes, str, int, float)
+_TREES = frozenset({Form, list, dict})
+_USUAL = frozenset({"name", "unset"})
+_put = object.__setattr__
 _MALFORMED = (ValueError, TypeError, LookupError, ArithmeticError, AttributeError, OSError)
 
 
@@ -93,6 +98,8 @@ class Rebuilder:
         return self.instance_of(kind, stored, classes, path)
 
     def instance_of(self, kind: Any, stored: Form, classes: tuple[type, ...], path: str) -> Any:
+        if (instance := self._unchanged(kind, stored, classes, path)) is not None:
+            return instance
         if issubclass(kind, Enum):
             return _member_of(kind, self.value(stored.value, classes, path), stored, path)
         if _pydantic.is_model(kind):
@@ -103,6 +110,30 @@ class Rebuilder:
             instance = self._subclass(kind, stored, classes, path)
         for name, one in self.value(stored.fields.get("attributes", {}), classes, path).items():
             _set(instance, name, one)
+        return instance
+
+    def _unchanged(self, kind: Any, stored: Form, classes: tuple[type, ...], path: str) -> Any:
+        """Makes the usual record, whose form has exactly the fields of its class. Returns None for any other."""
+        hints, given = _plain_hints(kind), stored.value
+        if hints is None or type(given) is not dict or not _USUAL.issuperset(stored.fields):
+            return None
+        if tuple(given) != tuple(hints):
+            return None
+        values, is_checked = given.copy(), _pydantic.is_record(kind)
+        for name, tree in given.items():
+            if type(tree) in _TREES or not (is_checked or type(tree) is hints[name]):
+                where = member_path(path, name)
+                value = self._field(tree, hints[name], classes, where)
+                is_right = is_checked or fits(value, hints[name], is_checked=True)
+                values[name] = value if is_right else self._convert(tree, hints[name], where)
+        instance = _blank(kind, stored, path)
+        if _pydantic.is_model(kind):
+            _put(instance, "__dict__", values)
+            _put(instance, "__pydantic_fields_set__", set(values).difference(stored.fields.get("unset", ())))
+            _put(instance, "__pydantic_extra__", None)
+            _put(instance, "__pydantic_private__", None)
+        else:
+            vars(instance).update(values)
         return instance
 
     def _subclass(self, kind: Any, stored: Form, classes: tuple[type, ...], path: str) -> Any:
@@ -179,7 +210,7 @@ class Rebuilder:
         return model
 
     def _field(self, tree: Any, hint: Any, classes: tuple[type, ...], path: str) -> Any:
-        if not isinstance(tree, Form | list | dict):
+        if not has_forms(tree):
             return tree
         try:
             return self.value(tree, (*classes_in(hint), *classes), path)
@@ -207,6 +238,35 @@ def _fields_of(kind: type) -> list[Field]:
         return []
 
 
+def _plain_hints(kind: Any) -> dict[str, Any] | None:
+    """The hint of each field, if an instance of this record is only its `__dict__`, and the keys are those names."""
+    try:
+        return _cached_hints(kind)
+    except NameError:
+        return None
+
+
+@cached
+def _cached_hints(kind: Any) -> dict[str, Any] | None:
+    if _pydantic.is_model(kind):
+        has_more = kind.__private_attributes__ or kind.model_config.get("extra") == "allow"
+        is_plain = not (has_more or _pydantic.is_root_model(kind) or _pydantic.has_aliases(kind))
+    elif hasattr(kind, "__dataclass_fields__") and not issubclass(kind, Enum):
+        names = [one.name for one in dataclasses.fields(kind)]
+        is_plain = (
+            bool(names) and names == [one.name for one in fields(kind)] and not any(_slot(kind, one) for one in names)
+        )
+    else:
+        return None
+    return {one.name: one.hint for one in fields(kind)} if is_plain else None
+
+
+@functools.lru_cache(4096)
+def _slot(kind: type, name: str) -> MemberDescriptorType | None:
+    found = inspect.getattr_static(kind, name, None)
+    return found if isinstance(found, MemberDescriptorType) else None
+
+
 def _blank(kind: type, stored: Form, path: str) -> Any:
     try:
         return object.__new__(kind)
@@ -216,7 +276,8 @@ def _blank(kind: type, stored: Form, path: str) -> Any:
 
 def _set(instance: Any, name: str, value: Any) -> None:
     """It never calls a setter, because the stored value names the attribute."""
-    if isinstance(slot := inspect.getattr_static(type(instance), name, None), MemberDescriptorType):
+    kind: Any = type(instance)
+    if slot := _slot(kind, name):
         slot.__set__(instance, value)
     else:
         vars(instance)[name] = value

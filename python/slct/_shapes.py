@@ -24,6 +24,7 @@ class Field(NamedTuple):
     make_default: Callable[[], Any] | None = None
 
 
+@cached
 def is_record(kind: Any) -> bool:
     """Whether this class is sent as an object with known fields."""
     return dataclasses.is_dataclass(kind) or is_typed_dict(kind) or _pydantic.is_model(kind)

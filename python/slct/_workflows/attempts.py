@@ -16,7 +16,7 @@ from typing import Any
 from .._codecs import Codecs
 from .._decode import shown
 from .._errors import SlctError
-from .._forms import to_json
+from .._forms import stored_json, to_json
 from .._large import Large, size_text, without_store, write_lost
 from .._transfers import Transfers, is_lasting
 from .coding import decode_if_possible, encode_outcome
@@ -154,7 +154,7 @@ class Attempt:
         return {"Value": self._codecs.encode(write_lost(error.message))}
 
     def _fields(self, fields: Wire, subject: str) -> bytes:
-        written = to_json(fields)[1:-1]
+        written = stored_json(fields)[1:-1]
         if len(written) > self._bytes_max:
             raise SlctError("too_large", f"{subject} {len(written)} bytes, and the limit is {self._bytes_max}")
         return written

@@ -12,9 +12,12 @@ from .._encode import member_path
 from .._forms import Form
 from .._hints import cached
 from .._matching import find
+from .._pydantic import is_root_model
 from .._shapes import Field, fields, is_record
 from .guard import is_unrepeatable
 from .plain_data import hash_of
+
+_TREES = frozenset({Form, list, dict})
 
 
 class Filled(NamedTuple):
@@ -42,26 +45,27 @@ def filled_in(read: Any, given: Any, path: str) -> Iterator[Filled]:
     if isinstance(given, Form):
         apart = given.fields.get("fields")
         given = {**given.value, **apart} if isinstance(given.value, dict) and isinstance(apart, dict) else given.value
-    if read is given or not isinstance(given, dict | list):
+    if read is given or not isinstance(given, (dict, list)):
         return
     kind = type(read)
-    if getattr(kind, "__pydantic_root_model__", False):
+    if is_root_model(kind):
         yield from filled_in(read.root, given, path)
     elif is_record(kind) and isinstance(given, dict):
-        declared = getattr(kind, "__pydantic_fields__", None) or getattr(kind, "model_fields", None) or {}
         for field in _fields_of(kind):
-            member = given.get(field.key, given.get(field.name, find(given, field)[1]))
-            value, where = getattr(read, field.name, None), member_path(path, field.name)
+            name = field.name
+            member = given[field.key] if field.key in given else given.get(name, find(given, field)[1])
             if member is dataclasses.MISSING:
-                yield Filled(where, value, declared.get(field.name) or _dataclass_field(kind, field.name))
-            else:
-                yield from filled_in(value, member, where)
+                declared = getattr(kind, "__pydantic_fields__", None) or getattr(kind, "model_fields", None) or {}
+                own = declared.get(name) or _dataclass_field(kind, name)
+                yield Filled(member_path(path, name), getattr(read, name, None), own)
+            elif type(member) in _TREES and (value := getattr(read, name, None)) is not member:
+                yield from filled_in(value, member, member_path(path, name))
     elif isinstance(read, Mapping) and isinstance(given, dict):
         # A key may have another type than in JSON, such as a UUID. Then only its position tells the member.
         members = [given[key] for key in read] if read.keys() <= given.keys() else given.values()
         for (key, value), member in zip(read.items(), members, strict=False):
             yield from filled_in(value, member, member_path(path, str(key)))
-    elif isinstance(read, list | tuple) and isinstance(given, list):
+    elif isinstance(read, list | tuple) and isinstance(given, list) and not _TREES.isdisjoint(map(type, given)):
         for at, (value, member) in enumerate(zip(read, given, strict=False)):
             yield from filled_in(value, member, f"{path}[{at}]")
 

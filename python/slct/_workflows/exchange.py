@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from .._errors import SlctError
-from .._forms import forms_in, plain, references_in, to_json
+from .._forms import plain, references_in, revive_inline, to_json
 from .._large import Large
 from .._transfers import Recent, Transfers
 from .coding import decode_event, fields_of
@@ -42,11 +42,13 @@ class Exchange:
             self._recent.pop(run, None)
         if message["Is"] == "forget" and run in self._downloading:
             self._downloading[run] = message
-        elif message["Is"] == "turns" and (self._transfers.codecs or any(forms_in(_values_of(message["Turns"])))):
+        elif message["Is"] == "forget":
+            self._deliver(message)
+        elif not self._transfers.codecs and (count := _revive_turns(message["Turns"])):
+            self._deliver({**message, "Turns": message["Turns"][:count]})
+        else:
             self._downloading[run] = None
             self._start(self._download(message))
-        else:
-            self._deliver(message)
 
     def answer(self, answer: bytes | Draft) -> None:
         if isinstance(answer, Draft):
@@ -68,7 +70,7 @@ class Exchange:
         task.add_done_callback(self._tasks.discard)
 
     async def _download(self, message: Wire) -> None:
-        """A replay can have many large values. It gets those of one turn, and the host sends the rest again."""
+        """A message can have many large values. It gets those of one turn, and the host sends the rest again."""
         turns = message["Turns"]
         count = next((at for at in range(1, len(turns)) if references_in(_values_of([turns[at]]))), len(turns))
         recent = self._recent.setdefault(message["Run"], {})
@@ -103,6 +105,18 @@ class Exchange:
         if not isinstance(value, Large):
             return command
         return {**command, "Value": await self._transfers.put(value, recent=recent)}
+
+
+def _revive_turns(turns: list[list[Wire]]) -> int:
+    """Revives the values of the first turns in place, as far as they need no download. Returns how many those are."""
+    for count, turn in enumerate(turns):
+        try:
+            trees = [(holder, name, revive_inline(holder[name])) for holder, name in _places_in([turn])]
+        except LookupError:
+            return count
+        for holder, name, tree in trees:
+            holder[name] = tree
+    return len(turns)
 
 
 def _places_in(turns: list[list[Wire]]) -> list[tuple[Wire, str]]:

@@ -5,7 +5,6 @@ One upgraded connection carries both directions. Where that is not possible, eac
 
 import asyncio
 import functools
-import json
 import logging
 import time
 from collections import deque
@@ -15,7 +14,7 @@ from urllib.parse import quote
 
 from .._errors import SlctError
 from .._failover import Failed, Response, read_response
-from .._forms import to_json
+from .._forms import from_json, to_json
 from .._settings import Settings
 from .connection import UPGRADED_BYTES_MAX, Connection
 from .wire import Wire
@@ -135,7 +134,7 @@ class Session:
         self._partial.append(rest)
         for line in lines:
             if line.strip():
-                self._take(json.loads(line.decode()))
+                self._take(from_json(line))
 
     def _take(self, message: Wire) -> None:
         match message["Is"]:
