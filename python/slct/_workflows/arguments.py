@@ -1,57 +1,78 @@
 """The arguments of one call of a step. Each attempt gets them as they were at the call."""
 
 import functools
-from collections.abc import Callable, MutableSequence
+from collections.abc import Callable, MutableSequence, Sequence
 from typing import Any
 
+from .large_arguments import LargeArgument, Loan
 from .plain_data import Copy, members_of
 
 _ABSENT = object()
 
 
+class _Attempt:
+    def __init__(self, at_call: Copy, loans: list[Loan]) -> None:
+        self.copy = Copy(at_call.value, [one.copy for one in loans])
+        self._at_call = at_call
+        self.loans = loans
+
+    @functools.cached_property
+    def suspects(self) -> list[tuple[Any, Any]]:
+        """The parts that it may have changed, each with its copy at the call. Read it when the attempt has ended."""
+        copies = [self._at_call, *(one.at_call for one in self.loans if not one.is_unchanged())]
+        return [pair for copy in copies for pair in copy.twins.values()]
+
+
 class Arguments:
-    def __init__(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
-        self._at_call = Copy((args, *kwargs.values()))
+    def __init__(self, args: tuple[Any, ...], kwargs: dict[str, Any], large: Sequence[LargeArgument] = ()) -> None:
+        self._at_call = Copy((args, *kwargs.values()), [one.at_call for one in large])
+        self._large = large if self._at_call.is_whole else ()
         self._names = list(kwargs)
-        self._last: Copy | None = None
+        self._last: _Attempt | None = None
 
     def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Any thread may call it, because nothing changes the copy that was made at the call."""
         copy = self._at_call
-        if copy.twins:
-            copy = self._last = Copy(copy.value)
+        if self.can_change:
+            self._last = _Attempt(copy, [one.lend() for one in self._large])
+            copy = self._last.copy
         args, *values = copy.value
         return args, dict(zip(self._names, values, strict=True))
 
     @property
     def can_change(self) -> bool:
-        return bool(self._at_call.twins)
+        return bool(self._at_call.twins) or any(one.at_call.twins for one in self._large)
 
     def changed(self) -> list[Any]:
         """The originals of the parts that the last attempt has changed. Call it when that attempt has ended."""
         if (last := self._last) is None:
             return []
-        parts = self._at_call.twins.values()
-        return [original for original, before in parts if _differs(before, last.twin_of(before), last.twin_of)]
+        twin_of = last.copy.twin_of
+        return [original for original, before in last.suspects if _differs(before, twin_of(before), twin_of)]
 
     def write_back(self) -> bool:
         """Repeats in the originals what the last attempt has changed in its copy. Returns whether there was a change.
 
         A program may give a step a cache to fill. steps.py refuses a change that the workflow would read.
         """
-        last, self._last = self._last, None
-        if last is None:
+        attempt, self._last = self._last, None
+        if attempt is None:
             return False
-        parts = [(original, before, last.twin_of(before)) for original, before in self._at_call.twins.values()]
-        originals = {id(after): original for original, _, after in parts}
+        last = attempt.copy
+        parts = [(original, before, last.twin_of(before)) for original, before in attempt.suspects]
+        originals: dict[int, Any] = {}
 
         def original_of(part: Any) -> Any:
+            for copy in () if originals else (self._at_call, *(one.at_call for one in self._large)):
+                originals.update((id(last.twin_of(before)), original) for original, before in copy.twins.values())
             return originals.get(id(part), part)
 
         # This comes first, because the changes of one part can look like those of the workflow in another.
         later = [self._added_since_call(original, before) for original, before, _ in parts]
         pairs = zip(parts, later, strict=True)
         changes = [_repeat(*part, added, last.twin_of, original_of) for part, added in pairs]
+        for loan in attempt.loans:
+            loan.give_back()
         return any(changes)
 
     def _added_since_call(self, original: Any, before: Any) -> list[Any] | None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import functools
 import logging
 import sys
 import weakref
@@ -18,6 +19,7 @@ from .._errors import frames_of
 from . import places
 from .call_registry import Calls
 from .failures import Interruption, bug_in, causes_of, write_bug, write_uncaught
+from .large_arguments import LargeArguments
 from .step_definitions import StepCall
 from .tool_context import Restored
 from .wire import Wire
@@ -382,6 +384,10 @@ class Execution:
         self.interrupted: list[str] = []
         # The current event is that of a timer of the event loop.
         self.is_timer = False
+
+    @functools.cached_property
+    def large_arguments(self) -> LargeArguments:
+        return LargeArguments()
 
     @property
     def branch(self) -> Branch:

@@ -5,7 +5,7 @@ import dataclasses
 import functools
 import hashlib
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import AsyncIterator, Iterable, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime, time, timedelta, tzinfo
 from decimal import Decimal
 from enum import Enum
@@ -14,6 +14,7 @@ from pathlib import PurePath
 from typing import Any, Literal, TypeAlias
 from uuid import UUID
 
+from .._hints import cached
 from .._pydantic import is_model
 from .._shapes import is_named_tuple
 
@@ -36,34 +37,54 @@ _KINDS_MAX = 4096
 class Copy:
     """A deep copy of the plain data in a value. Parts that the original shares are shared in the copy too."""
 
-    def __init__(self, original: Any) -> None:
-        # Each mutable part of the original with its twin, by the ID of that part.
+    def __init__(self, original: Any, known: "Sequence[Copy]" = (), *, is_checked: bool = False) -> None:
+        """It takes the twins of `known`, which are copies of plain parts. `is_checked`: the whole value is plain."""
+        self.original = original
+        # Each mutable part of the original with its twin, by the ID of that part. Those of `known` are left out.
         self.twins: dict[int, tuple[Any, Any]] = {}
+        # The new tuples, which have a twin inside.
+        self.tuples: list[Any] = []
+        self.is_whole = True
+        self._known = known
         try:
-            self.value = self._copy(original, is_checked=False)
+            self.value = self._copy(original, is_checked)
         except Exception:
             # It is nested too deeply, or a class does not allow copies.
-            self.twins, self.value = {}, original
+            self.twins, self.value, self._known, self.is_whole = {}, original, (), False
 
     def twin_of(self, part: Any) -> Any:
-        return self.twins[id(part)][1] if id(part) in self.twins else part
+        return part if (pair := self._pair_of(part)) is None else pair[1]
 
-    def _copy(self, value: Any, *, is_checked: bool) -> Any:
+    def _pair_of(self, part: Any) -> tuple[Any, Any] | None:
+        for one in self._known:
+            if pair := (part, one.value) if part is one.original else one.twins.get(id(part)):
+                return pair
+        return self.twins.get(id(part))
+
+    def _copy(self, value: Any, is_checked: bool) -> Any:
         """`is_checked`: the value is a part of a record that has only plain data."""
-        kind = _kind_of(value)
+        if type(value) in _ATOMS:
+            return value
         if type(value) in _VIEWS:
-            return _VIEWS[type(value)](self._copy(dict(value.mapping), is_checked=is_checked))
-        if kind in ("value", "opaque", "object") or id(value) in self.twins:
-            return self.twin_of(value)
-        if kind == "record" and not is_checked and not _is_plain(value, set()):
+            return _VIEWS[type(value)](self._copy(dict(value.mapping), is_checked))
+        if (kind := _kind_of(value)) in ("value", "opaque", "object"):
+            return value
+        if pair := self._pair_of(value):
+            return pair[1]
+        if kind == "record" and not is_checked and not is_plain(value, {id(one.original) for one in self._known}):
             return value
         inner = functools.partial(self._copy, is_checked=is_checked or kind == "record")
         if kind == "frozen":
-            return _with_items(value, [inner(item) for item in value]) if isinstance(value, tuple) else value
+            if not isinstance(value, tuple) or _is_flat(value):
+                return value
+            if (new := _with_items(value, [inner(item) for item in value])) is not value:
+                self.tuples.append(new)
+            return new
         twin = copy.copy(value)
         self.twins[id(value)] = value, twin
         if kind == "record":
-            copied = {name: new for name, old in members_of(value).items() if (new := inner(old)) is not old}
+            members = members_of(value).items()
+            copied = {name: new for name, old in members if type(old) not in _ATOMS and (new := inner(old)) is not old}
             for name, member in copied.items():
                 object.__setattr__(twin, name, member)
             # Nothing in it can change, and a program may compare such a constant with `is`.
@@ -83,6 +104,10 @@ def is_data(value: Any) -> bool:
     return _kind_of(value) in ("frozen", "sequence", "set", "dict", "record")
 
 
+def are_atoms(values: Iterable[Any]) -> bool:
+    return _ATOMS.issuperset(map(type, values))
+
+
 def is_global(value: object, module: dict[str, Any]) -> bool:
     return any(one is value for one in list(module.values()))
 
@@ -95,9 +120,15 @@ def iterator_in(value: Any, seen: set[int]) -> Any:
     if kind in ("value", "opaque") or id(value) in seen:
         return None
     seen.add(id(value))
-    parts = members_of(value).values() if kind == "record" else value.values() if kind == "dict" else value
+    parts = parts_of(value)
     found = () if _is_flat(parts) else (iterator_in(part, seen) for part in parts)
     return next((one for one in found if one is not None), None)
+
+
+def parts_of(data: Any) -> Any:
+    """The items of a collection, or the values of a dict or a record."""
+    kind = _kind_of(data)
+    return members_of(data).values() if kind == "record" else data.values() if kind == "dict" else data
 
 
 def members_of(record: Any) -> dict[str, Any]:
@@ -106,21 +137,33 @@ def members_of(record: Any) -> dict[str, Any]:
     return {name: getattr(record, name) for name in slots if hasattr(record, name)} | getattr(record, "__dict__", {})
 
 
-def hash_of(value: Any, salt: str) -> str:
-    """It is the same in every process and on every version of Python, and ignores the order of sets and of keys."""
+def hash_of(value: Any, salt: str, known: Mapping[int, str] | None = None) -> str:
+    """It is the same in every process and on every version of Python, and ignores the order of sets and of keys.
+
+    `known` has the results of `text_of` for some plain parts, by their IDs.
+    """
     try:
-        text = _Text().of(value)
+        text = _Text(known or {}).of(value)
     except Exception:
         # It is nested too deeply, has an integer with more digits than Python prints, or a field that raises.
         text = "?"
     return _digest(f"{salt} {text}", HASH_BYTES)
 
 
+def text_of(plain: Any) -> str | None:
+    """What a value adds to a hash. None if it contains itself, because that then depends on its surroundings."""
+    text = _Text({})
+    found = text.of(plain, is_checked=True)
+    return None if text.has_cycle else found
+
+
 class _Text:
     """It uses `ascii` in place of `repr`, whose escapes change with the version of Unicode."""
 
-    def __init__(self) -> None:
-        self._known: dict[int, str] = {}
+    def __init__(self, given: Mapping[int, str]) -> None:
+        self.has_cycle = False
+        self._given = given
+        self._known = dict(given)
 
     def of(self, value: Any, is_checked: bool = False) -> str:
         if type(value) in _ATOMS:
@@ -128,13 +171,16 @@ class _Text:
         kind = _kind_of(value)
         if kind == "value" or isinstance(value, bytearray):
             return _text_of_value(value)
-        if kind in ("opaque", "object") or (kind == "record" and not is_checked and not _is_plain(value, set())):
+        if kind in ("opaque", "object") or (
+            kind == "record" and not is_checked and not is_plain(value, set(self._given))
+        ):
             return "?"
         if id(value) not in self._known:
             # A part that contains itself gets this text there.
             self._known[id(value)] = "?"
             text = self._of_parts(value, kind, is_checked or kind == "record")
             self._known[id(value)] = text if len(text) < 100 else _digest(text, 16)
+        self.has_cycle |= self._known[id(value)] == "?"
         return self._known[id(value)]
 
     def _of_parts(self, value: Any, kind: _Kind, is_checked: bool) -> str:
@@ -192,7 +238,8 @@ def _kind_of_class(kind: type) -> _Kind:
     return "opaque" if is_opaque else "object"
 
 
-def _is_plain(value: Any, seen: set[int]) -> bool:
+def is_plain(value: Any, seen: set[int]) -> bool:
+    """`seen` has the IDs of parts that need no check."""
     kind = _kind_of(value)
     if kind in ("value", "opaque") or id(value) in seen:
         return True
@@ -202,7 +249,7 @@ def _is_plain(value: Any, seen: set[int]) -> bool:
     if kind == "record":
         value = members_of(value)
     parts = value.values() if isinstance(value, dict) else value
-    return _is_flat(parts) or all(_is_plain(part, seen) for part in parts)
+    return _is_flat(parts) or all(is_plain(part, seen) for part in parts)
 
 
 def _is_frozen(record: Any) -> bool:
@@ -210,13 +257,18 @@ def _is_frozen(record: Any) -> bool:
 
 
 def _is_flat(parts: Iterable[Any]) -> bool:
-    return isinstance(parts, bytearray) or _ATOMS.issuperset(map(type, parts))
+    return isinstance(parts, bytearray) or are_atoms(parts)
 
 
 def _field_names(record: Any) -> list[str]:
-    if is_model(type(record)):
-        return list(type(record).model_fields)
-    return [one.name for one in dataclasses.fields(record)] if dataclasses.is_dataclass(record) else []
+    return _names_of_class(type(record))
+
+
+@cached
+def _names_of_class(kind: Any) -> list[str]:
+    if is_model(kind):
+        return list(kind.model_fields)
+    return [one.name for one in dataclasses.fields(kind)] if dataclasses.is_dataclass(kind) else []
 
 
 def _with_items(value: tuple[Any, ...], items: list[Any]) -> tuple[Any, ...]:

@@ -17,7 +17,7 @@ from .blocking import block, can_block
 from .definitions import Limits
 from .execution import Branch, current
 from .outer_variables import outer_changes, read_later, refuse_changes
-from .plain_data import hash_of, iterator_in
+from .plain_data import are_atoms, hash_of, iterator_in
 from .step_definitions import Definition, Retry, StepCall
 from .threads import refuse_handed_step
 from .tool_context import context_in
@@ -111,12 +111,16 @@ class Step(Generic[P, R]):
         # The coroutine may run in a task of `gather`, whose stack does not have the calling line.
         place = branch.here()
         definition = self._definition
+        is_simple = are_atoms(values := (*args, *kwargs.values()))
+        large = () if is_simple else branch.execution.large_arguments.among(values)
+        texts = {id(one.at_call.original): one.text for one in large}
         # The salt keeps equal arguments of two runs from having one hash.
-        args_hash = hash_of(self._by_name(branch, args, kwargs), str(branch.execution.seed))
-        _refuse_iterators(branch, definition.name, (args, kwargs))
-        context = context_in((*args, *kwargs.values()))
+        args_hash = hash_of(self._by_name(branch, args, kwargs), str(branch.execution.seed), texts)
+        if not is_simple:
+            _refuse_iterators(branch, definition.name, values, set(texts))
+        context = None if is_simple else context_in(values)
         refuse_changes(branch.execution, definition.function, self._outer_changes, f"The step {definition.name}")
-        arguments = Arguments(args, kwargs)
+        arguments = Arguments(args, kwargs, large)
         call = StepCall(definition, self._bound, arguments, context, read_later() if arguments.can_change else {})
         command = definition.command | {"Args": args_hash}
         if definition.limits:
@@ -145,10 +149,10 @@ async def _call_in_thread(call: Callable[[], Any]) -> Any:
     return await result if inspect.iscoroutine(result) else result
 
 
-def _refuse_iterators(branch: Branch, step: str, arguments: object) -> None:
+def _refuse_iterators(branch: Branch, step: str, arguments: object, plain: set[int]) -> None:
     # Data that is nested too deeply is not copied either.
     with suppress(RecursionError):
-        if (found := iterator_in(arguments, set())) is not None:
+        if (found := iterator_in(arguments, plain)) is not None:
             branch.execution.refuse_if_new(_ITERATOR.format(step, type(found).__name__))
 
 
