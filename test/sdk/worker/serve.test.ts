@@ -248,7 +248,8 @@ test("a call after an outage continues with the result that an earlier call has 
     isDown ? Promise.reject(new TypeError("fetch failed")) : cluster.fetch(url, init);
   const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
   const charge = (p: RunContext) => p.step("charge", () => ((isDown = charges === 0), (charges += 1)));
-  const { id, handler, result } = await served(charge, { client });
+  // The check of a signature takes real time, in which the test's clock could run ahead of the second call.
+  const { id, handler, result } = await served(charge, { client, secrets: [], unsigned: true });
   const first = callOnce(cluster, handler, id);
   await until(() => isDown);
   await cluster.advance("2m");
