@@ -1,6 +1,7 @@
 """Makes agents of the OpenAI Agents SDK durable: each model call is a step, and the rest is workflow code.
 
-It needs the package `openai-agents`, so `import slct` does not import it.
+It needs the package `openai-agents`, so `import slct` does not import it. The import raises ImportError for a release
+that it cannot serve.
 """
 
 # Without that package, its classes are `Any`.
@@ -13,12 +14,17 @@ from contextlib import aclosing, contextmanager, nullcontext, suppress
 from email.utils import parsedate_to_datetime
 from typing import Any
 
+from ._workflows import agent_releases
+
 try:
     import agents
 except ModuleNotFoundError as missing:
     if missing.name != "agents":
         raise
-    raise ModuleNotFoundError("slct.openai needs the Agents SDK: pip install openai-agents", name="agents") from None
+    advice = f"pip install openai-agents=={agent_releases.RECOMMENDED}"
+    raise ModuleNotFoundError(f"slct.openai needs the Agents SDK: {advice}", name="agents") from None
+else:
+    agent_releases.check(agents)
 
 from openai import AsyncOpenAI
 from openai.types import responses
@@ -80,9 +86,10 @@ class Durable(agents.Model):
     processor can get the end of a span without its start. Processors are called without an event loop. Set
     `OPENAI_AGENTS_DISABLE_TRACING=1` in tests, because the Agents SDK sends traces to OpenAI whenever it has a key.
 
-    **Upgrades.** A release of the Agents SDK that starts other tasks changes your workflow, and so can another tool or
-    guardrail. If the check finds runs that would break, give the workflow a new version, and keep workers with the old
-    release until those runs have ended.
+    **Upgrades.** The import of this module refuses a release of the Agents SDK before 0.10.4, or from 0.18 on.
+    A release that starts other tasks changes your workflow, and so can another tool or guardrail. If the check finds
+    runs that would break, give the workflow a new version, and keep workers with the old release until those runs have
+    ended.
     """
 
     def __init__(
@@ -237,14 +244,19 @@ def _closing(events: Any) -> Any:
 
 async def _read(events: AsyncIterator[Any], stream: str) -> agents.ModelResponse:
     attempt, response, problem = current_step(), None, chat_streams.ENDED_EARLY
-    async with _closing(events):
-        async for event in events:
-            if event.type == "response.output_text.delta" and event.delta:
-                await attempt.publish(stream, event.delta)
-            elif event.type in ("response.completed", "response.incomplete", "response.failed"):
-                response = event.response
-            elif event.type == "error":
-                problem = event.message
+    try:
+        async with _closing(events):
+            async for event in events:
+                if event.type == "response.output_text.delta" and event.delta:
+                    await attempt.publish(stream, event.delta)
+                elif event.type in ("response.completed", "response.incomplete", "response.failed"):
+                    response = event.response
+                elif event.type == "error":
+                    problem = event.message
+    except agents.ModelBehaviorError:
+        # Later releases of the SDK raise this after a failed response, whose code tells whether a retry can help.
+        if getattr(response, "error", None) is None:
+            raise
     if response is None:
         raise SlctError("model", problem[:MESSAGE_LENGTH_MAX])
     if (error := getattr(response, "error", None)) is not None:

@@ -1,6 +1,7 @@
 """The OpenAI Agents SDK in workflows, with scripted models and with its real ones against a local server."""
 
 import asyncio
+import importlib
 import json
 import subprocess
 import sys
@@ -9,6 +10,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from types import SimpleNamespace
 from urllib.parse import quote
 from uuid import UUID
 
@@ -176,6 +178,21 @@ def test_import_slct_does_not_import_the_sdk():
     assert "pip install openai-agents" in done.stderr.splitlines()[-1]
 
 
+@pytest.mark.parametrize("version", ["0.6.5", "0.10.3", "0.18.0", "0.30.0", "1.0.0a7", "0.0.0"])
+def test_another_release_of_the_sdk_is_refused(monkeypatch, version):
+    monkeypatch.setattr(agents, "__version__", version)
+    monkeypatch.delitem(sys.modules, "slct.openai")
+    with pytest.raises(ImportError, match=rf"openai-agents {version}\. It needs .*>=0.10.4,<0.18.*==0.10.5"):
+        importlib.import_module("slct.openai")
+
+
+def test_a_copy_of_the_sdk_without_a_patched_part_is_refused(monkeypatch):
+    monkeypatch.delattr(agents.agent_tool_state, "_tool_call_signature")
+    monkeypatch.delitem(sys.modules, "slct.openai")
+    with pytest.raises(ImportError, match=r"lacks agents\.agent_tool_state\._tool_call_signature"):
+        importlib.import_module("slct.openai")
+
+
 def test_kill_9_during_the_approval_repeats_no_call_under_another_hash_seed(cluster, work, name, tmp_path):
     def worker(seed):
         env = {"SLCT_ENDPOINTS": ",".join(cluster.endpoints), "PYTHONPATH": f"{ROOT}/python", "PYTHONHASHSEED": seed}
@@ -254,6 +271,17 @@ def test_only_passing_errors_are_retried(start, provider, answer, code, attempts
     failure = failure_of(start(running_of(Agent(name="agent", model=Durable("some-model", retry=QUICK)))))
     assert (failure.code, len(provider.requests)) == (code, attempts)
     assert ("sk-secret" in failure.message) == (code not in ("401", "model"))
+
+
+def test_a_failed_response_decides_even_if_the_sdk_raises_behind_it(start):
+    class Failing(Scripted):
+        async def stream_response(self, *_, **__):
+            error = SimpleNamespace(code="invalid_prompt", message="no")
+            yield SimpleNamespace(type="response.failed", response=SimpleNamespace(error=error))
+            raise agents.ModelBehaviorError("Responses stream ended with terminal event `response.failed`.")
+
+    failure = failure_of(start(running_of(Agent(name="agent", model=Durable(Failing(), retry=QUICK)))))
+    assert (failure.code, failure.message) == ("model", "The model has failed with invalid_prompt: no")
 
 
 def test_an_incomplete_response_is_not_retried(start):

@@ -32,7 +32,7 @@ def install() -> None:
 
 
 def position() -> Position:
-    return Scope.get_current_trace(), Scope.get_current_span()
+    return tracing.get_current_trace(), tracing.get_current_span()
 
 
 def continue_at(position: Position) -> None:

@@ -10,6 +10,8 @@ import functools
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from agents import agent_tool_state
+
 from .execution import Execution, current
 
 # The dict of the Agents SDK outlives an execution, so its keys must not refer to one.
@@ -19,14 +21,8 @@ _tokens: WeakKeyDictionary[Execution, object] = WeakKeyDictionary()
 @functools.cache
 def install() -> None:
     """Adds the execution to the keys of that dict. Outside of workflow code, the keys stay as they are."""
-    try:
-        from agents import agent_tool_state
-    except ImportError:
-        return
     state: Any = agent_tool_state
-    signature_of = getattr(state, "_tool_call_signature", None)
-    if signature_of is None:
-        return
+    signature_of = state._tool_call_signature
 
     def signature_in_execution(tool_call: object) -> tuple[object, ...]:
         signature: tuple[object, ...] = signature_of(tool_call)

@@ -26,22 +26,20 @@ def install() -> None:
     import agents
 
     module: Any = agents.tool
-    default, handle = module.default_tool_error_function, module.maybe_invoke_function_tool_failure_error_function
-
-    @functools.wraps(default)
-    def text_of(ctx: Any, error: Exception) -> Any:
-        return _FOR_MODEL.format(error) if current.get() is not None and _is_of_result(error) else default(ctx, error)
+    handle = module.maybe_invoke_function_tool_failure_error_function
 
     @functools.wraps(handle)
-    async def pause_or_handle(*, error: BaseException, **others: Any) -> Any:
+    async def pause_or_handle(*, error: Exception, context: Any, **others: Any) -> Any:
         branch = current.get()
         # A replay tells the model what the journal has told it.
-        if branch is None or branch.execution.is_replay or not _is_bug(error):
-            return await handle(error=error, **others)
-        branch.execution.pause(error, branch.place)
-        return None
+        if branch is not None and not branch.execution.is_replay and _is_bug(error):
+            branch.execution.pause(error, branch.place)
+            return None
+        text = await handle(error=error, context=context, **others)
+        if branch is not None and _is_of_result(error) and text == agents.default_tool_error_function(context, error):
+            return _FOR_MODEL.format(error)
+        return text
 
-    module.default_tool_error_function = text_of
     module.maybe_invoke_function_tool_failure_error_function = pause_or_handle
 
 
