@@ -56,7 +56,7 @@ async def refund(order_id: int) -> str:
     slct.set_vars(to_approve={"inbox": inbox, "order": order})
     first = await slct.select(ok=slct.inbox(inbox, Approval), late=slct.after(timedelta(days=3)))
     slct.set_vars(to_approve=None)
-    if first.tag == "late":
+    if first.value is None:
         return "Nobody has approved the refund."
     await pay_back(order_id, first.value)
     return f"We have refunded {order.total} EUR."
@@ -85,19 +85,19 @@ async def start(id: str, question: Question) -> dict[str, str]:
 @app.post("/tickets/{id}/{inbox}", status_code=204)
 async def approve(id: str, inbox: str, approval: Approval) -> None:
     """The caller names the inbox that it has seen, so an old page approves no other refund."""
-    await client.run(f"ticket/{id}").tell(inbox, approval)
+    await client.run(ticket, id).tell(inbox, approval)
 
 
 @app.get("/tickets/{id}")
 async def status(id: str) -> dict[str, object]:
-    run = await client.run(f"ticket/{id}").get()
+    run = await client.run(ticket, id).get()
     return {"status": run.status, "to_approve": run.vars.get("to_approve"), "answer": run.output}
 
 
 @app.get("/tickets/{id}/text")
 async def text(id: str, last_event_id: Annotated[int, Header()] = -1) -> StreamingResponse:
     """A page drops the text of a step when a higher attempt of that step comes."""
-    run = client.run(f"ticket/{id}")
+    run = client.run(ticket, id)
     # An unknown ticket must raise before the response begins.
     await run.get()
 

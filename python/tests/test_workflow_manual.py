@@ -1,6 +1,8 @@
-"""The Python programs of the manual: those of docs/sdk/limits.md run."""
+"""The Python programs of the manual pass `mypy --strict`, and those of docs/sdk/limits.md run."""
 
 import os
+import re
+import subprocess
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -10,7 +12,58 @@ import httpx
 import pytest
 
 import slct
-from programs import PATIENCE, manual_blocks
+from programs import PATIENCE, ROOT, manual_blocks
+
+# What a block takes for granted, if it does not begin with its own imports.
+PRELUDE = """\
+import asyncio, logging, os, re, httpx, slct
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import timedelta
+from decimal import Decimal
+"""
+FROM_OTHER_PAGES = {
+    "docs/sdk/activities.md": "from worker import Page, Scan",
+    "docs/sdk/workers.md": "from docs_python_asyncio_md.program_0 import remind\nimport sentry_sdk  # type: ignore",
+}
+FROM_THE_GUIDE = "from docs_sdk_guide_md.program_0 import Approval, Order, charge, checkout, refund, render"
+
+
+def programs_of(page):
+    """The files of a page. A block that begins with `# name.py` or an import begins one, and others continue it."""
+    files = {}
+    for block in re.findall(r"^```python\n(.*?)^```$", (ROOT / page).read_text(), re.DOTALL | re.MULTILINE):
+        if named := re.match(r"# (\w+)\.py\n", block):
+            files[named[1]] = block
+        elif block.startswith(("import ", "from ")):
+            files[f"program_{len(files)}"] = block
+        elif files:
+            files[next(reversed(files))] += block
+        else:
+            files["program_0"] = "\n".join([PRELUDE, FROM_THE_GUIDE, FROM_OTHER_PAGES.get(page, ""), block])
+    return files
+
+
+def test_mypy_accepts_the_manual_and_finds_exactly_the_marked_mistakes(tmp_path):
+    pytest.importorskip("mypy")
+    pages = [path for path in (ROOT / "docs").rglob("*.md") if path.parent.name != "reference"]
+    for path in [ROOT / "README.md", ROOT / "python/README.md", *pages]:
+        page = path.relative_to(ROOT).as_posix()
+        package, files = re.sub(r"\W", "_", page), programs_of(page)
+        # The tests of testing.md import the first program of the guide.
+        modules = {"shop": "docs_sdk_guide_md.program_0"} | {name: f"{package}.{name}" for name in files}
+        for name, text in files.items():
+            for short, whole in modules.items():
+                text = text.replace(f"\nfrom {short} import", f"\nfrom {whole} import")
+                text = text.replace(f"\nimport {short}\n", f"\nimport {whole} as {short}\n")
+            (tmp_path / package).mkdir(exist_ok=True)
+            (tmp_path / package / "__init__.py").touch()
+            (tmp_path / package / f"{name}.py").write_text(text)
+    examples = [*(ROOT / "examples/python").glob("*.py"), *(ROOT / "examples/invoices").glob("*.py")]
+    checked = tmp_path, *examples, "tests/typed_workflows.py"
+    command = sys.executable, "-m", "mypy", "--strict", "--cache-dir", ROOT / ".mypy_cache", *checked
+    done = subprocess.run(command, cwd=ROOT / "python", capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout
 
 
 @pytest.fixture

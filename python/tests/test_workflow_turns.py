@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import uuid
+from collections.abc import Iterator
 from concurrent.futures import Future
 
 import pytest
@@ -584,7 +585,7 @@ def test_a_response_is_read_in_any_pieces(response, body, size):
 def test_the_code_of_the_manual_defines_workflows():
     shared = ("guide", "waiting", "children", "changing-code")
     blocks = manual_blocks(*(f"sdk/{name}.md" for name in shared), "python/asyncio.md", "sdk/workers.md")
-    exec("\n".join(blocks), names := {"__name__": __name__})
+    exec("\n".join(blocks), names := {"__name__": __name__, "Iterator": Iterator})
     firsts = {"book": 1, "book2": 1, "licence": 1, "printing": 1, "remind": [], "tidy": "r"}
     for name, workflow in names.items():
         if isinstance(workflow, slct.Workflow):

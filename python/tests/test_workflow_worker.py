@@ -274,13 +274,6 @@ def test_the_check_finds_a_renamed_step(work, cluster, name, tmp_path):
     assert json.loads(raw.stdout)["findings"][0]["place"] == "shop.py:9"
 
 
-def test_mypy_finds_exactly_the_marked_mistakes():
-    pytest.importorskip("mypy")
-    command = sys.executable, "-m", "mypy", "--strict", "--cache-dir", ROOT / ".mypy_cache", "tests/typed_workflows.py"
-    done = subprocess.run(command, cwd=ROOT / "python", capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout
-
-
 def rounded() -> Decimal:
     return Decimal("2.665").quantize(Decimal("0.01"))
 
