@@ -88,7 +88,7 @@ class Durable(agents.Model):
 
     **Upgrades.** The import of this module refuses a release of the Agents SDK before 0.10.4, or from 0.18 on.
     A release that starts other tasks changes your workflow, and so can another tool or guardrail. If the check finds
-    runs that would break, give the workflow a new version, and keep workers with the old release until those runs have
+    runs that would break, give the workflow a new version, and keep workers with the pinned SDK until those runs have
     ended.
     """
 
