@@ -86,6 +86,11 @@ def test_the_wheel_has_the_licences_of_its_parts(python):
         assert owner in texts
 
 
+def test_the_optional_addon_of_msgpackr_loads(python):
+    [folder] = python.parents[1].glob("lib/*/site-packages/slct/_node")
+    assert run(folder / "node", "-p", "require('msgpackr').isNativeAccelerationEnabled", cwd=folder) == "true\n"
+
+
 def test_embed_and_the_module_use_the_node_of_the_wheel(env, python, tmp_path):
     (tmp_path / "program.py").write_text(
         "import slct, subprocess, sys\n"

@@ -88,9 +88,9 @@ function findNodeLicense(): Buffer | undefined {
 /** The files of the installed packages that are not only for development. @throws Error if one has no licence */
 function dependencyFiles(): string[] {
   const lock = readFileSync(join(projectDir, "package-lock.json"), "utf8");
-  const { packages } = JSON.parse(lock) as { packages: Record<string, { dev?: true; devOptional?: true }> };
+  const { packages } = JSON.parse(lock) as { packages: Record<string, { dev?: true }> };
   const folders = Object.entries(packages)
-    .filter(([folder, { dev, devOptional }]) => folder !== "" && !dev && !devOptional)
+    .filter(([folder, { dev }]) => folder !== "" && !dev)
     .map(([folder]) => folder);
   return folders.flatMap((folder) => {
     const cwd = join(projectDir, folder);
