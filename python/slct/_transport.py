@@ -1,6 +1,6 @@
 """Sends requests as `_failover` decides, and notices a node that is frozen or cut off. It runs in `_background`.
 
-It uses the transports of httpx without its client, which would log every request and follow the proxy variables.
+httpx only builds the requests. Its client would log them and follow the proxy variables, and its transports are slow.
 """
 
 import asyncio
@@ -9,6 +9,7 @@ import math
 import os
 import time
 import uuid
+import weakref
 from collections import defaultdict
 from collections.abc import AsyncIterator
 from dataclasses import replace
@@ -17,6 +18,7 @@ from urllib.parse import quote, urlencode
 
 import httpx
 
+from . import _background
 from ._errors import SlctError
 from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served, read_response
 from ._release import RELEASE, is_too_old
@@ -25,6 +27,7 @@ from ._settings import Settings
 from ._token_file import TokenFile
 from ._turns import Turns
 from ._unreachable import not_running, unreachable
+from ._workflows.connection import Connection
 
 log = logging.getLogger("slct")
 
@@ -33,8 +36,6 @@ CHECK_EVERY = 1.0
 CHECK_MAX = 0.75
 # An election takes less time than this.
 WARN_AFTER = 3.0
-# A node closes a connection after 120 s.
-IDLE_MAX = 60.0
 IDLE_CONNECTIONS_MAX = 64
 # Requests that wait at a node do not count: they could hold up the request that they wait for.
 REQUESTS_MAX = 64
@@ -54,7 +55,8 @@ class Transport:
         self.restore: str | None = None
         """The last `Slct-Restore` of a node. It changes when the cluster is restored from a backup."""
         # These are by process ID: a child of `fork` must not use the sockets of its parent.
-        self._idle: defaultdict[tuple[int, str], list[httpx.AsyncHTTPTransport]] = defaultdict(list)
+        self._idle: defaultdict[tuple[int, str], list[Connection]] = defaultdict(list)
+        weakref.finalize(self, _close_soon, self._idle)
         self._checks: dict[tuple[int, str], tuple[float, asyncio.Task[bool]]] = {}
         self._turns: defaultdict[int, Turns] = defaultdict(lambda: Turns(REQUESTS_MAX))
 
@@ -113,7 +115,7 @@ class Transport:
     async def close(self) -> None:
         for endpoint in self.settings.endpoints:
             for connection in self._idle.pop((os.getpid(), endpoint), []):
-                await connection.aclose()
+                connection.close()
 
     def _log(self, request: Request, error: SlctError, failing_for: float) -> None:
         log.debug("%s %s is sent again: %s", request.method, request.path, error)
@@ -137,22 +139,23 @@ class Transport:
             silence.cancel()
 
     async def _exchange(self, endpoint: str, request: httpx.Request) -> Response | Failed:
-        # Each transport has one connection. A shared pool of httpx visits all its connections for every request.
         idle = self._idle[os.getpid(), endpoint]
-        limits = httpx.Limits(keepalive_expiry=IDLE_MAX)
-        connection = idle.pop() if idle else httpx.AsyncHTTPTransport(verify=self.settings.tls, limits=limits)
+        while idle and not idle[-1].can_send(request):
+            idle.pop().close()
+        connection = idle.pop() if idle else Connection(endpoint, self.settings)
         is_kept = False
         try:
-            response = await connection.handle_async_request(request)
-            content = await response.aread()
+            response = await connection.exchange(request)
             if is_kept := len(idle) < IDLE_CONNECTIONS_MAX:
                 idle.append(connection)
-            return Response(response.status_code, response.headers, content)
-        except (httpx.RequestError, OSError) as error:
+            return response
+        except SlctError as error:
+            return Failed(SlctError("unreachable", error.message))
+        except OSError as error:
             return unreachable(endpoint, error, self.settings.authority)
         finally:
             if not is_kept:
-                await connection.aclose()
+                connection.close()
 
     async def _until_unfit(self, endpoint: str) -> None:
         """All requests that wait at a node share its checks."""
@@ -180,6 +183,13 @@ class Transport:
         except asyncio.TimeoutError:
             return False
         return isinstance(outcome, Response) and outcome.headers.get("slct-ready") != "false"
+
+
+def _close_soon(idle: dict[tuple[int, str], list[Connection]]) -> None:
+    """The event loop would keep the connections of a client that the program has dropped."""
+    for (pid, _), connections in idle.items():
+        for connection in connections if pid == os.getpid() else ():
+            _background.loop().call_soon_threadsafe(connection.close)
 
 
 def _after_refused_token(endpoint: str, response: Response, file: TokenFile) -> Response | Failed:

@@ -73,6 +73,23 @@ def test_many_calls_share_few_connections_and_waits_do_not_hold_them_up(output_o
     assert int(output_of(program)) < 100
 
 
+def test_a_client_reuses_its_connection_and_closes_it_when_it_is_dropped(output_of):
+    program = """
+        import gc, time
+        opened = []
+        sys.addaudithook(lambda event, args: event == "socket.connect" and opened.append(args[0]))
+        client = slct.Client(os.environ["SLCT_ENDPOINTS"].split(",")[0])
+        for _ in range(5):
+            client.list(type=queue)
+        del client
+        while opened[0].fileno() >= 0:
+            gc.collect()
+            time.sleep(0.01)
+        print(len(opened))
+    """
+    assert output_of(program) == "1"
+
+
 def test_an_error_names_the_limit_of_open_files(output_of):
     program = """
         import resource

@@ -19,6 +19,10 @@ class ResponseReader:
         self._left: int | None = None
         self._is_in_trailer = False
 
+    @property
+    def ends_with_connection(self) -> bool:
+        return self.status > 0 and self._left is None
+
     def feed(self, data: bytes) -> bytes:
         """Returns the part of the body that is in `data`."""
         self._buffer += data
@@ -44,6 +48,8 @@ class ResponseReader:
             return True
         self.status = status
         self.headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+        if first.startswith("HTTP/1.0"):
+            self.headers["connection"] = "close"
         if status in (101, 204, 304):
             self._left = 0
         elif "chunked" in self.headers.get("transfer-encoding", "").lower():

@@ -13,7 +13,7 @@ from typing import NoReturn
 from urllib.parse import quote
 
 from .._errors import SlctError
-from .._failover import Failed, Response, read_response
+from .._failover import Failed, read_response
 from .._forms import from_json, to_json
 from .._settings import Settings
 from .connection import UPGRADED_BYTES_MAX, Connection
@@ -199,7 +199,6 @@ class Session:
                 self._is_due.set()
 
     def _check(self, connection: Connection) -> None:
-        response = connection.response
-        if response.status >= 300:
-            refusal = read_response(self.endpoint, Response(response.status, response.headers, connection.refusal))
+        if connection.response.status >= 300:
+            refusal = read_response(self.endpoint, connection.received)
             raise refusal.error if isinstance(refusal, Failed) else refusal
