@@ -52,7 +52,7 @@ class Attempt:
     def __init__(self, message: Wire, info: Info, session: Session, io: Mailbox, codecs: Codecs) -> None:
         self.id: str = message["ID"]
         self._codecs = codecs
-        last_details = shown(decode_if_possible(codecs, message.get("LastDetails")))
+        last_details = shown(decode_if_possible(codecs, message["LastDetails"])) if "LastDetails" in message else None
         self.step = StepContext(info.id, message["Key"], message["Attempt"], last_details, self, info.headers)
         self.outcome: Wire | None = None
         self.timers: list[asyncio.TimerHandle] = []

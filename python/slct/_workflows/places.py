@@ -15,7 +15,18 @@ _EVENT_LOOP = os.path.join(os.path.dirname(__file__), "event_loop.py")
 
 def here(otherwise: str | None = None) -> str | None:
     """A task of a library has no frame of the user, so `otherwise` should be the place that has started it."""
-    return _first(stack(), otherwise)
+    # Each command needs its place, and `_first(stack(), …)` would take three times as long.
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        file = (code := frame.f_code).co_filename
+        if (owner := _owner(file)) == "user":
+            return f"{_name(file)}:{frame.f_lineno}"
+        if owner == "library":
+            otherwise = f"{_name(file)}:{frame.f_lineno}" if otherwise is None else otherwise
+        elif code.co_name == "_run_ready" and file == _EVENT_LOOP:
+            break
+        frame = frame.f_back
+    return otherwise
 
 
 def of_frames(innermost_first: Iterable[tuple[FrameType, int]]) -> str | None:

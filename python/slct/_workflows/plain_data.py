@@ -73,10 +73,10 @@ class Copy:
             return pair[1]
         if kind == "record" and not is_checked and not is_plain(value, {id(one.original) for one in self._known}):
             return value
+        if kind == "frozen" and (not isinstance(value, tuple) or are_atoms(value)):
+            return value
         inner = functools.partial(self._copy, is_checked=is_checked or kind == "record")
         if kind == "frozen":
-            if not isinstance(value, tuple) or _is_flat(value):
-                return value
             if (new := _with_items(value, [inner(item) for item in value])) is not value:
                 self.tuples.append(new)
             return new

@@ -107,6 +107,12 @@ class Definition:
     def parameters(self) -> inspect.Signature | None:
         return parameters_of(self.function)
 
+    @functools.cached_property
+    def positions(self) -> tuple[str, ...] | None:
+        """The names of the parameters, if each one takes one argument by its position."""
+        all_of = self.parameters.parameters if self.parameters else {}
+        return tuple(all_of) if all(one.kind <= one.POSITIONAL_OR_KEYWORD for one in all_of.values()) else None
+
 
 def parameters_of(function: Callable[..., Any]) -> inspect.Signature | None:
     """Returns the parameters of the outermost function, because a decorator may add arguments."""

@@ -135,6 +135,9 @@ class Step(Generic[P, R]):
         """Returns the arguments by their names. It pauses the run if they do not fit the step."""
         if (parameters := self._definition.parameters) is None:
             return args, kwargs
+        names = self._definition.positions
+        if names is not None and not (kwargs or self._bound) and len(names) == len(args):
+            return dict(zip(names, args, strict=True))
         try:
             return parameters.bind(*(None for _ in self._bound), *args, **kwargs).arguments
         except TypeError as error:
