@@ -571,6 +571,14 @@ def test_a_failure_in_a_tool_goes_to_the_model(start):
     assert "The card is blocked" in start(running_of(agent_with(function_tool(decline)))).result(timeout=PATIENCE)
 
 
+def test_the_model_is_not_asked_to_repeat_a_tool_whose_result_cannot_be_read(start):
+    @function_tool
+    async def charge() -> str:
+        raise slct.Failure("no number", "invalid_value", {"path": "the result of pay"})
+
+    assert "Do not call it again. Error: no number" in start(running_of(agent_with(charge))).result(timeout=PATIENCE)
+
+
 @pytest.mark.parametrize("options", [{}, {"failure_error_function": lambda *_: "Try again"}])
 @pytest.mark.parametrize("result", ["no dict", {"id": "R-1"}, object()])
 def test_a_bug_behind_the_step_of_a_tool_pauses_the_run_again_after_a_resume(slct_cluster, result, options):

@@ -88,6 +88,39 @@ def test_a_published_value_keeps_its_type_and_new_code_may_change_it(slct_cluste
     assert [one.value for one in run.subscribe("pages")] == [Page("old"), Page("new")]
 
 
+@pytest.mark.parametrize("codec", [None, "encrypted"])
+def test_a_retry_supersedes_what_was_published_behind_the_failure(slct_cluster, codec):
+    if codec:
+        pytest.importorskip("cryptography")
+        slct_cluster.set_codec(slct.encrypted(bytes(range(32))))
+    errors = [ConnectionError("down")]
+
+    @slct.step(retry=slct.Retry(attempts=1))
+    async def work() -> None:
+        if errors:
+            raise errors.pop()
+
+    @slct.workflow(version=1)
+    async def reporting() -> None:
+        await slct.publish("log", "begun")
+        try:
+            await work()
+        except ConnectionError:
+            await slct.publish("log", "failed")
+            raise
+        await slct.publish("log", "done")
+
+    slct_cluster.worker(workflows=[reporting])
+    run = slct_cluster.client.start(reporting)
+    with pytest.raises(slct.Failure, match="down"):
+        run.result()
+    run.retry()
+    run.result()
+    begun, failed, done = run.subscribe("log")
+    assert [one.value for one in (begun, failed, done)] == ["begun", "failed", "done"]
+    assert (done.supersedes(begun), done.supersedes(failed)) == (False, True)
+
+
 @pytest.mark.filterwarnings("ignore:coroutine 'slct.publish' was never awaited")
 @pytest.mark.parametrize(
     ("code", "problem"),

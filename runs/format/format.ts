@@ -318,9 +318,12 @@ export function readStepNotes(entry: PastEntry): StepNotes {
   return hasStepNotes(entry) || !isAgentLabel(entry.is) ? entry : agentNotes(entry.is, entry.value);
 }
 
-/** Whether the entry is a hidden step that only serves an agent itself, such as `~ui`. */
+/** The step with which workflow code in Python publishes a value. */
+const publishLabel = "step slct.publish";
+
+/** Whether the entry is a hidden step that only publishes or serves an agent itself, such as `~ui`. */
 export function isInternalStep(entry: PastEntry): boolean {
-  return isHiddenAgentLabel(entry.is) && readStepNotes(entry).hidden === true;
+  return (entry.is === publishLabel || isHiddenAgentLabel(entry.is)) && readStepNotes(entry).hidden === true;
 }
 
 /**

@@ -40,6 +40,7 @@ class _Written:
         self.value = value
 
 
+# A repair knows this name, and does not ask before it repeats the step or sets it aside.
 @step(name="slct.publish")
 async def _publish(stream: str, written: _Written) -> None:
     attempt = current_step()
