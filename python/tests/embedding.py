@@ -104,7 +104,7 @@ def test_clients_and_workers_follow_a_killed_node_to_another_port(project):
 def test_a_client_takes_the_options_of_any_client(project):
     for make in (slct.Embedded.client, slct.Embedded.async_client):
         lacking = inspect.signature(slct.Client.__init__).parameters.keys() - inspect.signature(make).parameters.keys()
-        assert lacking == {"endpoints", "token", "verify"}
+        assert lacking == {"endpoints", "token", "token_file", "verify"}
     written = []
     codec = slct.Codec("noting", lambda data: written.append(data) or data, bytes)
     with slct.embed() as node:
