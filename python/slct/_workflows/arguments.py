@@ -1,7 +1,8 @@
 """The arguments of one call of a step. Each attempt gets them as they were at the call."""
 
 import functools
-from collections.abc import Callable, MutableSequence, Sequence
+from collections.abc import Callable, Iterable, MutableSequence, Sequence
+from operator import is_
 from typing import Any
 
 from .large_arguments import LargeArgument, Loan
@@ -79,8 +80,7 @@ class Arguments:
         """What the workflow has appended to a list. None if it has changed that list in another way."""
         if not isinstance(before, MutableSequence) or isinstance(before, bytearray):
             return None
-        is_same = functools.partial(_is_same, self._at_call.twin_of)
-        has_only_grown = len(original) >= len(before) and all(map(is_same, original, before))
+        has_only_grown = len(original) >= len(before) and _are_same(self._at_call.twin_of, original, before)
         return list(original)[len(before) :] if has_only_grown else None
 
 
@@ -103,7 +103,7 @@ def _repeat(
         return bool(before != after)
     if isinstance(before, MutableSequence):
         items = list(after)
-        has_grown = len(items) >= len(before) and all(map(functools.partial(_is_same, twin_of), before, items))
+        has_grown = len(items) >= len(before) and _are_same(twin_of, before, items)
         if has_grown:
             original.extend(map(original_of, items[len(before) :]))
         elif added is not None:
@@ -131,10 +131,15 @@ def _differs(before: Any, after: Any, twin_of: Callable[[Any], Any]) -> bool:
     if isinstance(before, set | bytearray):
         return bool(before != after)
     if isinstance(before, MutableSequence):
-        return len(before) != len(after) or not all(map(functools.partial(_is_same, twin_of), before, after))
+        return len(before) != len(after) or not _are_same(twin_of, before, after)
     old, new = (before, after) if isinstance(before, dict) else (members_of(before), members_of(after))
     keys = (key for key in old.keys() | new.keys() if isinstance(before, dict) or not _is_cached(type(before), key))
     return not all(_is_same(twin_of, old.get(key, _ABSENT), new.get(key, _ABSENT)) for key in keys)
+
+
+def _are_same(twin_of: Callable[[Any], Any], before: Iterable[Any], after: Iterable[Any]) -> bool:
+    """It stops at the end of the shorter one. A copy shares its numbers and strings, so a vector needs no walk."""
+    return all(map(is_, before, after)) or all(map(functools.partial(_is_same, twin_of), before, after))
 
 
 def _is_same(twin_of: Callable[[Any], Any], before: Any, after: Any) -> bool:
@@ -142,7 +147,7 @@ def _is_same(twin_of: Callable[[Any], Any], before: Any, after: Any) -> bool:
     if twin_of(before) is after:
         return True
     is_tuple = isinstance(before, tuple) and type(after) is type(before) and len(after) == len(before)
-    return is_tuple and all(map(functools.partial(_is_same, twin_of), before, after))
+    return is_tuple and _are_same(twin_of, before, after)
 
 
 def _is_cached(kind: type, name: str) -> bool:
