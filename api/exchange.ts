@@ -23,6 +23,7 @@ import type { PageGuard } from "./access/page-guard.js";
 import { refusalError } from "./problem.js";
 import { minIndexOf, msOf, preconditionsOf } from "./wire/query.js";
 import type { Asked, Query } from "./wire/query.js";
+import type { Parts } from "./sessions/outlet.js";
 import type { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
 import type { Transfers } from "./http/transfers.js";
@@ -131,14 +132,6 @@ export interface Outlet {
   send(reply: Reply, isRead: boolean): void;
   /** Sends the error as the response, and aborts `signal`. */
   fail(error: unknown): void;
-}
-
-/** What both sides can send between a request and its response. */
-export interface Parts {
-  /** Resolves when the part is flushed or lost. */
-  write(body: string): Promise<void>;
-  /** Gets the parts of the client. If it returns a promise, the connection is not read until that resolves. */
-  onPart: ((body: Uint8Array) => Promise<void> | undefined) | undefined;
 }
 
 export interface Inner {

@@ -3,8 +3,9 @@
  */
 import type { NodeHead } from "../../protocol/connection.js";
 import { Ending } from "../ending.js";
-import { standingHeaders, warningsMax, type Api, type Outlet, type Parts, type Reply } from "../exchange.js";
+import { standingHeaders, warningsMax, type Api, type Outlet, type Reply } from "../exchange.js";
 import { errorHeaders, problemBody, toProblem } from "../problem.js";
+import type { Parts } from "../sessions/outlet.js";
 import { checkMediaType } from "../wire/body.js";
 import type { Asked } from "../wire/query.js";
 import { refuse } from "../wire/values.js";

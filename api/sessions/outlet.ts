@@ -3,11 +3,25 @@
  * refusal can still be a problem document.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
-import type { Outlet as Answering, Parts } from "../exchange.js";
 import type { Outlet } from "./host.js";
 
 /** After the end of a session, its worker has this long to read the rest. */
 const lingerMs = 1000;
+
+/** What both sides can send between a request and its response. */
+export interface Parts {
+  /** Resolves when the part is flushed or lost. */
+  write(body: string): Promise<void>;
+  /** Gets the parts of the client. If it returns a promise, the connection is not read until that resolves. */
+  onPart: ((body: Uint8Array) => Promise<void> | undefined) | undefined;
+}
+
+/** The request of a session on an upgraded connection, as its handler has it. */
+export interface Answering {
+  readonly signal: AbortSignal;
+  receiveBody(): Promise<Buffer | undefined>;
+  send(reply: { readonly status: number; readonly body: string }, isRead: boolean): void;
+}
 
 export interface SessionOutlet extends Outlet {
   /** Resolves when the response has ended, or its connection is lost. */

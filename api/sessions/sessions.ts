@@ -6,12 +6,11 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { SlctError } from "../../protocol/errors.js";
 import { bearerOf } from "../access/access.js";
-import type { Outlet, Parts } from "../exchange.js";
 import type { ApiLimits } from "../rules.js";
 import { namedWorkerOf, type Asked } from "../wire/query.js";
 import { Backlog, needed, neededBytesOf, smallBytesMax } from "./backlog.js";
 import { endOf, type End, type Opener, type SessionHost } from "./host.js";
-import { PartOutlet, ResponseOutlet, type SessionOutlet } from "./outlet.js";
+import { PartOutlet, ResponseOutlet, type Answering, type Parts, type SessionOutlet } from "./outlet.js";
 
 /** Sessions that the host has been asked for, and has not yet opened or refused. */
 const opensMax = 64;
@@ -29,7 +28,7 @@ interface Session {
 /** A request by plain HTTP, or on an upgraded connection. */
 export type Opening =
   | { readonly req: IncomingMessage; readonly res: ServerResponse; readonly headers: OutgoingHttpHeaders }
-  | { readonly req: Asked; readonly res: Outlet; readonly parts: Parts };
+  | { readonly req: Asked; readonly res: Answering; readonly parts: Parts };
 
 export class Sessions {
   readonly #host: SessionHost;
