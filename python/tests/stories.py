@@ -372,6 +372,8 @@ def work(tag: str) -> None:
     write(tag, "work")
     slct.current_step().wait_cancelled(600)
     write(tag, "aborted")
+    # A step that returns has completed, in spite of the cancellation.
+    raise InterruptedError
 
 
 @workflow()

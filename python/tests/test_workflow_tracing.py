@@ -159,13 +159,8 @@ def test_instrumented_libraries_trace_activities_but_not_the_requests_of_the_wor
     work(activities=[probe], interceptors=interceptors)
     assert work.client.start("math", activity="probe", id="own").result(timeout=PATIENCE) is False
     wait_for(lambda: ("pulse", True) in seen)
-    assert seen - {("healthz", True), ("healthz", False)} == {
-        ("pulse", True),
-        ("poll", True),
-        ("complete", True),
-        ("own", False),
-        ("result", False),
-    }
+    # Only the heartbeat of the worker goes through httpx.
+    assert seen == {("pulse", True)}
 
 
 @pytest.mark.parametrize(
