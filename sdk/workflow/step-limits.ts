@@ -56,7 +56,7 @@ function needOf(kind: LimitKind, { limit, key, name, weight }: StepLimit<number 
   };
 }
 
-/** What is wrong with limits whose single values have passed their check. */
+/** Says why these limits cannot apply together, or lack a key. Each value must have passed its own check. */
 export function conflictIn(limits: StepLimits): string | undefined {
   const all = limitKinds.flatMap((kind) => [limits[kind] ?? []].flat().map((one) => ({ kind, one })));
   if (all.length > needsMax) return `a step has at most ${needsMax} limits`;

@@ -56,7 +56,7 @@ const downloadsMax = 3;
 const firstByteMs = 60_000;
 const rescueHint = "To rescue all that a node has, stop it and run: slct backup --data-dir DIR FILE";
 
-const goOn = "To go on without the lost values, add --allow-missing-values.";
+const goOn = "To continue without the lost values, add --allow-missing-values.";
 const restoreAdvice = {
   unreadable: `Repair the store, or name another one with --values-to URL. ${goOn}`,
   lost: `If their store is not mounted, mount it. If another store has them, name it with --values-to URL. ${goOn}`,
