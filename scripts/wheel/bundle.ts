@@ -55,7 +55,8 @@ export function collectBundle(packed: readonly string[]): Bundle | string {
   )
     return `${process.execPath} needs libraries of this machine. Use a build from nodejs.org`;
   const nodeLicense = findNodeLicense();
-  if (nodeLicense === undefined) return `${process.execPath} has no file LICENSE, and npm has not provided it. Use a build from nodejs.org`;
+  if (nodeLicense === undefined)
+    return `${process.execPath} has no file LICENSE, and npm has not provided it. Use a build from nodejs.org`;
   const dependencies = dependencyFiles();
   const paths = [...packed, ...dependencies].filter((path) => !isUnused.test(path) && !isForeignAddon(path));
   const runtime: WheelFile = {

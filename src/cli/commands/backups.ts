@@ -23,7 +23,10 @@ const valuesTo = () =>
   new Option("--values-to <url>", "the store in which the old cluster has its large values, if the backup lacks them");
 
 const allowMissing = () =>
-  new Option("--allow-missing-values", "succeed even if large values are lost. The runs that need them cannot continue");
+  new Option(
+    "--allow-missing-values",
+    "succeed even if large values are lost. The runs that need them cannot continue",
+  );
 
 export function addBackup(program: Command): void {
   program
