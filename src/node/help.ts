@@ -96,7 +96,7 @@ const settingsLines = [
   "- **The cluster starts for the first time after a [restore](backup.md#restore).** The flags of the stores and the key then replace those of the backup.",
   "- **The node is [embedded](embedded.md#in-production).** The options of its program count at each start.",
   "",
-  "Any other flag that differs has no effect, also if its node becomes the leader. The node raises the alarm `settings_differ`.",
+  "Any other flag that differs has no effect, even if its node becomes the leader. The node raises the alarm `settings_differ`.",
   "If the flag has a value that `slct config set` has replaced, `slct status` only notes it, and the cluster stays healthy.",
   "",
 ];
