@@ -84,6 +84,8 @@ export interface Place extends Pick<Need, "limit" | "key" | "weight">, Pick<Take
   readonly phase?: "granted" | "delivered";
   /** At the last delivery, the limit had become too low for this place. */
   readonly isStale?: true;
+  /** The place is for one attempt of a step, so the state loses it when it is paused. */
+  readonly isOfStep?: true;
   /** Key of the armed `spend` deadline. */
   readonly deadlineKey?: string;
 }

@@ -5,8 +5,10 @@
  * under open runs. It is stored as a lost place that the run takes again (places.ts), and only its own step waits for it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { stepTakeEnding } from "../../protocol/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { retakeSelect } from "../../runs/format/run.js";
+import type { StateOut } from "../../protocol/responses.js";
+import { placeName, readRetakeSelect, retakeSelect } from "../../runs/format/run.js";
 import type { OpenStep } from "./open.js";
 import { freePlace, phaseOfStored, retakesOf, withPlaceName } from "./places.js";
 import type { HeldPlace, Run } from "./run.js";
@@ -71,13 +73,26 @@ export function askForPlaces(run: Run, isBlocked: ((op: string) => boolean) | un
   }
 }
 
+/** Lets the steps ask again whose places the delivered state lacks. The service frees them when a run is paused. */
+export function noteLostPlaces(run: Run, { Places = [], Results }: Pick<StateOut, "Places" | "Results">): void {
+  const { places } = run.code;
+  if (places.size === 0) return;
+  const held = new Set(Places.map(({ As }) => As));
+  const isGone = (op: string) => places.get(op)?.isOfStep && !held.has(placeName(op));
+  for (const [op, place] of places) if (isGone(op)) place.phase = "lost";
+  for (const { Select } of Results) if (isGone(readRetakeSelect(Select) ?? "")) run.selects.registered.delete(Select);
+}
+
 /** The takes of steps that the service does not have yet. */
 export function selectsForSteps(run: Run): SelectBody[] {
   const lost = [...run.code.places].filter(([, { isOfStep, phase }]) => isOfStep && phase === "lost");
   const asked = new Set(lost.length > 0 ? retakesOf(run).values() : []);
   return lost
     .filter(([op]) => !asked.has(op))
-    .map(([op, { take }]) => ({ ID: retakeSelect(op, run.commits.turns), Cases: withPlaceName(op, [take]) }));
+    .map(([op, { take }]) => ({
+      ID: retakeSelect(op, run.commits.turns) + stepTakeEnding,
+      Cases: withPlaceName(op, [take]),
+    }));
 }
 
 function queueNameOf({ Needs }: HeldPlace["take"]): string {

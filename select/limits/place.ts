@@ -73,8 +73,9 @@ export function confirmPlaces(txn: Txn, draft: Draft): void {
 }
 
 function confirmed(place: Place): Place {
-  const { as, seq, evict, deadlineKey } = place;
-  return { as, ...shareOf(place), seq, ...(evict && { evict }), ...(deadlineKey !== undefined && { deadlineKey }) };
+  const { as, seq, evict, isOfStep, deadlineKey } = place;
+  const marks = { ...(evict && { evict }), ...(isOfStep && { isOfStep }) };
+  return { as, ...shareOf(place), seq, ...marks, ...(deadlineKey !== undefined && { deadlineKey }) };
 }
 
 /**
@@ -110,7 +111,7 @@ export function releaseOf(draft: Draft): Release | undefined {
   const { places, paused, lock } = draft.now;
   if (places === undefined) return undefined;
   if (endsNow(draft)) return { draft, how: () => "end" };
-  return paused && !lock ? { draft, how: revocation } : undefined;
+  return paused && !lock ? { draft, how: (place) => (place.isOfStep ? "end" : revocation(place)) } : undefined;
 }
 
 /** Removes places from the state and from their pools, as `how` decides. A rate counts a spent place as a start. */

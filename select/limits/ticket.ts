@@ -16,6 +16,7 @@ import type { Need, Place, Select, Take } from "../types.js";
 import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.js";
 import { addMember, removeMember } from "./members.js";
 import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.js";
+import { stepTakeEnding } from "../../protocol/names.js";
 import { isInCode } from "./pause.js";
 import { addPlace, release, releaseOf } from "./place.js";
 import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
@@ -234,7 +235,12 @@ function grant(txn: Txn, ticket: Ticket): void {
   for (const at of ticket.needs.keys()) removeRow(txn, rowKey("claims", ticket, at));
   endTicket(txn, ticket);
   const { as = select.id, evict, isRevocable } = take;
-  const marks = { seq: select.seq, ...(evict && { evict }), ...(isRevocable && { isRevocable }) };
+  const marks = {
+    seq: select.seq,
+    ...(evict && { evict }),
+    ...(isRevocable && { isRevocable }),
+    ...(isInCode(take) && select.id.endsWith(stepTakeEnding) && { isOfStep: true as const }),
+  };
   for (const need of ticket.needs) addPlace(txn, draft, { as, ...shareOf(need), phase: "granted", ...marks });
   beginOffer(txn, draft, ticket, "open");
   resolveTake(txn, taker, Math.floor(txn.nowMs));

@@ -107,6 +107,40 @@ test.for(["failure", "backoff", "cancellation", "lost race"])("a %s frees the pe
   expect(secondsOf("second")[0]).toBeLessThan(60);
 });
 
+test.for(["code that does not fit", "an operator"])("a run that %s pauses gives up its permit", async (cause) => {
+  const { call, secondsOf } = provider((name, step) => {
+    if (name !== "early" || step.attempt > 1) return;
+    step.retryAfter("1m");
+    throw new Error("429");
+  });
+  const version = (opening: string) =>
+    workflow<string, unknown>("job", { version: 1 }, async (p, name) => {
+      await p.step(name === "paused" ? opening : "open", () => null);
+      return p.step("ask", call(name), { concurrency: 1, rate: "1/h" });
+    });
+  const deploy = async (opening: string, time: string) => {
+    const worker = quietWorker({ workflows: [version(opening)] });
+    await cluster.advance(time);
+    await worker.stop();
+  };
+  const early = await cluster.client.start("job", "early");
+  await deploy("open", "1s");
+  await early.terminate();
+  const paused = await cluster.client.start("job", "paused");
+  await deploy("open", "1s");
+  await cluster.advance("1h");
+  expect((await cluster.client.getState(paused.id)).Places).toHaveLength(2);
+
+  if (cause === "an operator") await cluster.client.pauseState(paused.id, "a look");
+  await cluster.client.start("job", "later");
+  await deploy(cause === "an operator" ? "open" : "other", "90m");
+  expect([secondsOf("paused").length, secondsOf("later").length]).toEqual([0, 1]);
+
+  await cluster.client.resumeState(paused.id);
+  await deploy("open", "2h");
+  expect(secondsOf("paused").map((second) => second - secondsOf("later")[0]!)).toEqual([3600]);
+});
+
 test("a deployment adds and removes the limit of a step under an open run, whose key stays", async () => {
   const keys: string[] = [];
   const version = (options: Options) =>
