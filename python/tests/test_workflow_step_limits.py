@@ -37,17 +37,26 @@ def test_keys_and_weights_come_from_the_arguments_and_one_429_holds_its_key(slct
     assert [round((end - ends[0]) / 60) for end in ends] == [0, 1, 60, 60, 0]
 
 
-def test_a_call_without_its_key_pauses_the_run(slct_cluster):
-    @slct.step(concurrency=slct.Limit(1, key="doc.tenant"))
+@pytest.mark.parametrize(
+    ("key", "tenant", "found"),
+    [
+        ("doc.tenant", None, "None"),
+        ("doc.tenant", "", "empty"),
+        ("doc.tenant", 1.5, "of type float"),
+        ("doc.tenent", "a", "missing"),
+    ],
+)
+def test_a_call_without_its_key_pauses_the_run(slct_cluster, key, tenant, found):
+    @slct.step(concurrency=slct.Limit(1, key=key))
     def embed(doc: Doc) -> None:
         pytest.fail("The step has run.")
 
     @slct.workflow(version=1)
     def index() -> None:
-        embed(Doc(None))
+        embed(Doc(tenant))
 
     slct_cluster.worker(workflows=[index])
-    with pytest.raises(slct.SlctError, match=r"The key doc\.tenant of the step embed must be"):
+    with pytest.raises(slct.SlctError, match=f"The key {key} of the step embed is {found}"):
         slct_cluster.client.start(index).result()
 
 

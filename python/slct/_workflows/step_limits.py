@@ -13,6 +13,8 @@ from .._request import given
 from .definitions import Limit, Limits
 from .wire import Wire
 
+_MISSING = object()
+
 
 class StepLimits:
     def __init__(self, step: str, parameters: inspect.Signature | None, **options: Limits) -> None:
@@ -52,7 +54,8 @@ class StepLimits:
         weight = None if limit.weight is None else _part(arguments, limit.weight)
         key = key.value if isinstance(key, Enum) else key
         if limit.key is not None and (not isinstance(key, str | numbers.Integral | UUID) or key == ""):
-            raise ValueError(f"The key {limit.key} of the step {self._step} must be a text or a whole number")
+            problem = f"The key {limit.key} of the step {self._step} is {_kind_of(key)}"
+            raise ValueError(f"{problem}. It must be a string, a whole number or a UUID")
         if limit.weight is not None and not (
             isinstance(weight, numbers.Real | Decimal) and 0 <= float(weight) < math.inf
         ):
@@ -67,5 +70,11 @@ class StepLimits:
 
 def _part(value: Any, path: str) -> Any:
     for name in path.split("."):
-        value = value.get(name) if isinstance(value, Mapping) else getattr(value, name, None)
+        value = value.get(name, _MISSING) if isinstance(value, Mapping) else getattr(value, name, _MISSING)
     return value
+
+
+def _kind_of(key: object) -> str:
+    if key is _MISSING:
+        return "missing"
+    return "None" if key is None else "empty" if isinstance(key, str) else f"of type {type(key).__name__}"
