@@ -121,6 +121,11 @@ def test_a_retry_supersedes_what_was_published_behind_the_failure(slct_cluster, 
     assert (done.supersedes(begun), done.supersedes(failed)) == (False, True)
 
 
+@slct.step(retry=slct.Retry(attempts=2, exhausted="pause"))
+async def publish_in_step(stream: str) -> None:
+    await slct.current_step().publish(stream, 1)
+
+
 @pytest.mark.filterwarnings("ignore:coroutine 'slct.publish' was never awaited")
 @pytest.mark.parametrize(
     ("code", "problem"),
@@ -128,6 +133,9 @@ def test_a_retry_supersedes_what_was_published_behind_the_failure(slct_cluster, 
         (lambda: slct.publish("log", object()), "cannot be stored"),
         (lambda: slct.publish("log", "x" * 300_000), "the limit is 262144"),
         (lambda: slct.publish(Page("a"), "log"), "the name of a stream"),
+        (lambda: slct.publish("a\nb", 1), "the name of a stream"),
+        (lambda: slct.publish("ü" * 129, 1), "the name of a stream"),
+        (lambda: publish_in_step("a\nb"), "the name of a stream"),
         (lambda: slct.publish("log", 1) and asyncio.sleep(1), "slct.publish is never awaited"),
     ],
 )

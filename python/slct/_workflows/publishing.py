@@ -6,7 +6,7 @@ from .._encode import encode_with_forms
 from .._errors import SlctError
 from .._forms import to_json
 from .execution import current
-from .step_context import current_step
+from .step_context import check_stream, current_step
 from .steps import step
 from .waits import Pending
 
@@ -25,8 +25,7 @@ def publish(stream: str, value: object) -> Pending[None]:
     """
     if current.get() is None:
         raise RuntimeError("slct.publish works only in workflow code. A step has slct.current_step().publish")
-    if not isinstance(stream, str) or not stream:
-        raise TypeError(f"slct.publish takes the name of a stream, and then the value: {stream!r}")
+    check_stream(stream)
     written = encode_with_forms(value, "value")
     if (size := len(to_json(written))) > VALUE_BYTES_MAX:
         raise SlctError("too_large", f"A published value has {size} bytes, and the limit is {VALUE_BYTES_MAX}")

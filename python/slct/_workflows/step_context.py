@@ -1,6 +1,7 @@
 """What the function of a step knows about its attempt, and can tell from there."""
 
 import asyncio
+import re
 import threading
 import uuid
 from collections.abc import Awaitable, Generator, Mapping
@@ -12,6 +13,9 @@ from .._encode import encode, encode_with_forms
 from .._request import Duration, milliseconds
 from .execution import current
 from .wire import Wire
+
+NAME_BYTES_MAX = 256
+_NAME = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]+")
 
 current_attempt: ContextVar["StepContext | None"] = ContextVar("slct.step", default=None)
 
@@ -88,6 +92,7 @@ class StepContext:
         The worker keeps 2 MiB of the values of an attempt. If it has published more and then loses its host, the
         attempt fails, and the retry policy applies.
         """
+        check_stream(stream)
         written = encode_with_forms(value, "value")
         stored = None if self._outlet is None else self._outlet.publish(stream, written)
         if stored is not None and asyncio._get_running_loop() is None:
@@ -95,12 +100,23 @@ class StepContext:
         return _Room(stored)
 
     def retry_after(self, pause: Duration) -> None:
-        """Sets the pause before the next attempt. Call it before the step raises. That attempt then does not count."""
+        """Sets the pause before the next attempt. Call it before the step raises. That attempt then does not count.
+
+        If the step has a `rate` or a `concurrency`, no attempt with its keys begins during the pause, in any run. A
+        step with `attempts=1` holds its keys too, but gets no further attempt.
+        """
         self._retry_after = milliseconds(pause)
 
     def _note(self, notes: Wire) -> None:
         """Adds notes for the timeline, such as `{"counts": {"inputTokens": 812, "outputTokens": 40}}`."""
         self._notes = (self._notes or {}) | encode(notes, "notes")
+
+
+def check_stream(name: object) -> None:
+    """The host would refuse a wrong name with a Failure, and so a bug would fail the run."""
+    if not isinstance(name, str) or not _NAME.fullmatch(name) or len(name.encode()) > NAME_BYTES_MAX:
+        rule = f"A name has 1 to {NAME_BYTES_MAX} bytes, and no control characters"
+        raise TypeError(f"publish takes the name of a stream, and then the value. {rule}: {name!r:.80}")
 
 
 def current_step() -> StepContext:
