@@ -11,7 +11,7 @@ import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
 import { errorOf, isOperation, readAs } from "../format/format.js";
 import { isInMap } from "../format/maps.js";
-import { isInboxOf, localName } from "../../protocol/names.js";
+import { isInboxOf, localName, stepTakeEnding } from "../../protocol/names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
 import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
 import {
@@ -284,13 +284,15 @@ function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined
   const ended = (run.ended ?? []).filter((entry) => !isAnnounced(entry));
   const ops = new Set([...Object.keys(run.retries ?? {}), ...begun.keys()]);
   for (const { op } of ended) ops.delete(op);
+  const takes = state.Selects.filter(({ Result }) => Result === undefined);
+  const atLimits = new Set(takes.map(({ ID }) => stepOfTake(ID)));
   const steps = [...ops].map((Op): Draft => {
     const retry = run.retries?.[Op];
     const attempt = begun.get(Op);
     const step = { Op, Kind: "step" as const, Name: stepNameIn((attempt ?? retry)?.is ?? "") };
     const tries = retry && (retry.tries ?? [{ n: attemptsMade(retry), error: retry.error }]);
     const attempts = attemptsOf({ ...(attempt ?? tries?.at(-1)), ...(tries && { tries }) });
-    if (attempt && (holder || state.Status === "running"))
+    if (attempt && !atLimits.has(Op) && (holder || state.Status === "running"))
       return { ...step, Status: "running", ...attempts, Output: details[Op] };
     if (retry === undefined) return { ...step, Status: "waiting", ...attempts };
     const timer = state.Selects.find(({ ID }) => ID === retrySelect(Op, retry.attempts));
@@ -300,6 +302,11 @@ function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined
     return { ...step, Status, ...attempts, Error: errorOut(retry.error), DueAt };
   });
   return [...ended.flatMap((entry) => recordsOf(entry, { space: "", ownId: "" })), ...steps];
+}
+
+/** The step that waits for its limits in this select. Its record stands for the select too. */
+function stepOfTake(select: string): string | undefined {
+  return select.endsWith(stepTakeEnding) ? readRetakeSelect(select) : undefined;
 }
 
 function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string, Begun> {
@@ -321,6 +328,7 @@ function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
   const waits = state.Selects.flatMap((select): Draft[] => {
     const { ID, Result } = select;
     if (!isOperation(readRetakeSelect(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
+    if (stepOfTake(ID) !== undefined) return [];
     const cases = casesOf(select, view);
     const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
     if (Result === undefined) return [{ ...openWait(ID, cases, view), ...times }];
@@ -417,9 +425,13 @@ function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | 
     ...shownValue(Output, values),
     Error: Error && (values === "full" ? Error : cutError(Error)),
     Problem: isMarked ? problem?.Code : undefined,
-    Limit: limit && Op === (readRetrySelect(limit.select)?.op ?? limit.select) ? limit.out : undefined,
+    Limit: limit && Op === opAt(limit.select) ? limit.out : undefined,
   };
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as unknown as RecordOut;
+}
+
+function opAt(select: string): string {
+  return readRetrySelect(select)?.op ?? stepOfTake(select) ?? select;
 }
 
 function shownValue(Output: Json | undefined, values: Page["values"]): Pick<Draft, "Output" | "Cut"> {

@@ -76,11 +76,12 @@ function listedWaits({ why: { ID, Waits }, run }: Facts): WaitOut[] {
 function holderLines({ why, run, holder }: Facts): Line[] {
   if (run?.Limit === undefined) return [];
   const holders = why.Waits.flatMap(({ Op, Partners }) => (Op === "take" ? Partners : []));
-  const names = holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`);
+  // Each step that waits for the limit has the same holders.
+  const names = [...new Set(holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`))];
   const start = run.Limit.InUse === names.length ? "held by" : "its holders include";
   return [
     names.length > 0 && `  ${start} ${names.join(", ")}`,
-    holder?.Limit && `  ${holder.ID}: ${holder.Limit.Message}`,
+    holder?.Limit && holder.ID !== run.ID && `  ${holder.ID}: ${holder.Limit.Message}`,
   ];
 }
 

@@ -3,7 +3,7 @@ import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { cluster, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { invoke } from "../invoke.js";
 
 useTestCluster({ namespace: undefined });
@@ -139,4 +139,30 @@ test("a signal waits for a missing run with --ahead", async () => {
   const run = await cluster.client.start(invoice, null, { id: "1" });
   await run.terminate();
   expect((await run.get()).Unread).toEqual({ paid: 1 });
+});
+
+test("steps that wait for their limit are shown as waiting steps, and their holder is named once", async () => {
+  const index = workflow("index", { version: 1 }, (p) =>
+    Promise.all([1, 2, 3, 4].map((n) => p.step(`ask${n}`, () => gate.promise, { concurrency }))),
+  );
+  const concurrency = { name: "model", limit: 2 };
+  const gate = Promise.withResolvers<null>();
+  quietWorker({ workflows: [index] });
+  const runs = [];
+  for (const id of ["1", "2"]) {
+    runs.push(await cluster.client.start(index, null, { id }));
+    // The cluster is not quiet while a step runs, so the test moves the clock.
+    const endMs = cluster.time.now() + 3000;
+    await until(() => (cluster.time.step(cluster.time.now() + 5), cluster.time.now() >= endMs));
+  }
+  const [first, second] = [(await slct("run why index/1")).out, (await slct("run why index/2")).out];
+  const shown = (await slct("run show index/1")).out;
+  gate.resolve(null);
+  await cluster.complete(Promise.all(runs.map((run) => run.result())));
+
+  expect(first).toContain("It runs the steps ask1, ask2.");
+  expect(first.match(/Waits for the concurrency limit model/g)).toHaveLength(1);
+  expect(second).toContain("its holders include index/1 (running)\n");
+  expect(shown).toMatch(/ask3 +waiting.*\n +Waits for the concurrency limit model.*\n.*ask4 +waiting/);
+  expect(shown).not.toContain("slct.limit");
 });
