@@ -263,6 +263,3 @@ export function inboxName(id: string, chan: string, texts: readonly string[] | u
 export function isNamespace(name: string): boolean {
   return namespaceOf(`${name}:`) === `${name}:`;
 }
-
-/** The ID of a select ends with this if its take is for one attempt of a step. A paused state loses such a place. */
-export const stepTakeEnding = "/step";

@@ -94,3 +94,6 @@ export function owedText(id: string): string {
   const wayOut = "Retry or settle that compensation first, or undo its work by hand and delete the run with force";
   return `${id} owes a compensation that has failed. ${wayOut}`;
 }
+
+/** The ID of a select ends with this if its take is for one attempt of a step. A paused state loses such a place. */
+export const stepTakeEnding = "/step";

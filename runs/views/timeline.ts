@@ -3,7 +3,7 @@
  */
 import { plainView } from "../../protocol/forms.js";
 import { caseOps } from "../../protocol/case-ops.js";
-import { namespaceOf } from "../../protocol/frozen/names.js";
+import { namespaceOf, stepTakeEnding } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { ChangeOut } from "../../protocol/inspection.js";
 import type { Json, ResultOut, SelectOut } from "../../protocol/responses.js";
@@ -11,7 +11,7 @@ import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
 import { errorOf, isOperation, readAs } from "../format/format.js";
 import { isInMap } from "../format/maps.js";
-import { isInboxOf, localName, stepTakeEnding } from "../../protocol/names.js";
+import { isInboxOf, localName } from "../../protocol/names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
 import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
 import {

@@ -5,7 +5,7 @@
  * under open runs. It is stored as a lost place that the run takes again (places.ts), and only its own step waits for it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
-import { stepTakeEnding } from "../../protocol/names.js";
+import { stepTakeEnding } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { placeName, readRetakeSelect, retakeSelect } from "../../runs/format/run.js";

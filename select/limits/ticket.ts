@@ -7,7 +7,7 @@
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { readRuleId } from "../../protocol/frozen/limits.js";
-import { splitId } from "../../protocol/frozen/names.js";
+import { splitId, stepTakeEnding } from "../../protocol/frozen/names.js";
 import { openState, type Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
@@ -16,7 +16,6 @@ import type { Need, Place, Select, Take } from "../types.js";
 import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.js";
 import { addMember, removeMember } from "./members.js";
 import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.js";
-import { stepTakeEnding } from "../../protocol/names.js";
 import { isInCode } from "./pause.js";
 import { addPlace, release, releaseOf } from "./place.js";
 import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
