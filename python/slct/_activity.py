@@ -6,40 +6,25 @@ import logging
 import sys
 import typing
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from types import SimpleNamespace, UnionType
 from typing import Any
 
 from ._decode import Reading, check_readable, decode_as
-from ._encode import encode_with_forms
-from ._errors import Failure, SlctError, describe, is_listed, main_error, trace_of
+from ._errors import Failure, SlctError, describe, is_listed, main_error
 from ._forms import plain
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack_result
 from ._request import given
 from ._runner import Job
-from ._subclasses import name_of
 from ._task import Task
+from ._workflows.failures import write_error
+from ._workflows.wire import Wire
 
 log = logging.getLogger("slct.worker")
 
 
-@dataclass(frozen=True)
-class Outcome:
-    """How an attempt has ended: the action `complete`, `fail` or `release`, and its body without the lock."""
-
-    action: str
-    body: dict[str, Any]
-
-
-RELEASED = Outcome("release", {"Begun": True})
-
-
-def failed(
-    code: str, message: str, details: Any = None, *, is_final: bool = False, trace: dict[str, Any] | None = None
-) -> Outcome:
-    error = {**given(Message=message, Code=code, Details=details), **(trace or {})}
-    return Outcome("fail", {"Error": error, "Final": is_final})
+# An attempt that asks for a pause does not count against the retry policy, unless that has only one attempt.
+RELEASED: Wire = {"Error": {"Message": "Its worker has given the attempt up", "Code": "worker_died"}, "RetryAfter": 500}
 
 
 class Activity:
@@ -71,9 +56,9 @@ class Activity:
         except TypeError as error:
             raise TypeError(f"{self._function!r} can get no input: {error}") from None
 
-    def job(self, input: Any, task: Task, on_end: Callable[[Outcome], object]) -> Job[Outcome]:
+    def job(self, input: Any, task: Task, on_end: Callable[[Wire], object]) -> Job[Wire]:
         code, raised = functools.partial(self.call, input, task), functools.partial(_raised, task)
-        return Job(code, self.is_async, task._cancelled, _returned, raised, on_end)
+        return Job(code, self.is_async, task._cancelled, functools.partial(_returned, task), raised, on_end)
 
     def call(self, input: Any, task: Task) -> Any:
         if not self._hooks:
@@ -168,28 +153,17 @@ def _read_input(input: Any, hint: Any) -> Any:
         raise Failure(error.message, error.code, error.details) from None
 
 
-def _returned(output: object) -> Outcome:
-    return Outcome("complete", {"Output": pack_result(output, "result", "The result")})
+def _returned(task: Task, output: object) -> Wire:
+    return RELEASED if task.cancelled else {"Value": pack_result(output, "result", "The result")}
 
 
-def _raised(task: Task, error: BaseException, is_interrupted: bool) -> Outcome:
-    if is_interrupted and not isinstance(main_error(error), Failure):
+def _raised(task: Task, error: BaseException, is_interrupted: bool) -> Wire:
+    main = main_error(error)
+    if task.cancelled or (is_interrupted and not isinstance(main, Failure)):
         return RELEASED
     code, message = describe(error)
-    trace = trace_of(error)
-    if not task.cancelled:
-        log.warning(
-            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=error
-        )
-    error = main_error(error)
-    if not isinstance(error, Failure):
-        outcome = failed(code, message, is_final=is_listed(error, task._never), trace=trace)
-        pause = None if task._retry_after is None else f"{task._retry_after}ms"
-        return Outcome(outcome.action, outcome.body | given(RetryAfter=pause))
-    if type(error) is not Failure:
-        trace["Class"] = name_of(type(error))
-    try:
-        return failed(code, message, encode_with_forms(error.details, "details"), is_final=True, trace=trace)
-    except Exception as problem:
-        message = f"{message} (its details are left out: {describe(problem)[1]})"
-        return failed(code, message, is_final=True, trace=trace)
+    log.warning(
+        "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=error
+    )
+    is_final = isinstance(main, Failure) or is_listed(main, task._never)
+    return given(Error=write_error(error, is_of_task=True), Final=is_final or None, RetryAfter=task._retry_after)

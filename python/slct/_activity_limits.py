@@ -1,10 +1,15 @@
 """The limits of an activity, as the definition that its worker declares. The nodes apply them."""
 
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ._request import given
+from ._errors import SlctError
+from ._request import Call, Namespace, Request, drive, given
+from ._transport import Transport
 from ._workflows.definitions import Limit, Limits, listed_limits
 from ._workflows.inputs import default_at, sent_as
+
+_KEPT = ("Limits", "Priority", "Schema")
 
 
 class ActivityLimits:
@@ -26,6 +31,46 @@ class ActivityLimits:
         return given(
             Activity=activity, Limits=limits if self._has_limits else None, RequireCodec=self._require_codec or None
         )
+
+
+class StoredLimits:
+    """Stores the definitions of a worker, which it has by queue."""
+
+    def __init__(
+        self, definitions: Mapping[str, Sequence[dict[str, Any]]], namespace: Namespace, transport: Transport
+    ) -> None:
+        self._paths = {namespace.path("definition", queue): listed for queue, listed in definitions.items()}
+        self._transport = transport
+        self._is_stored = False
+        self._restore = transport.restore
+
+    async def store(self) -> None:
+        """Stores them at the first call, and again after a restore, because the backup may lack them."""
+        await drive(self._store(), self._transport.send)
+
+    def _store(self) -> Call[None]:
+        for path, definitions in self._paths.items():
+            listed = []
+            try:
+                listed = (yield Request("GET", path, is_urgent=True)).body["Definitions"]
+            except SlctError as error:
+                if error.code != "not_found":
+                    raise
+            if self._is_stored and self._restore == self._transport.restore:
+                return
+            for definition in definitions:
+                yield from _declare(path, definition, listed)
+        self._is_stored, self._restore = True, self._transport.restore
+
+
+def _declare(path: str, definition: dict[str, Any], listed: list[dict[str, Any]]) -> Call[None]:
+    """A definition without `Limits` changes only whether the stored one requires a codec."""
+    if "Limits" not in definition:
+        stored = next((one for one in listed if one.get("Activity") == definition["Activity"]), {})
+        if bool(stored.get("RequireCodec")) == ("RequireCodec" in definition):
+            return
+        definition = given(**{name: stored.get(name) for name in _KEPT}) | definition
+    yield Request("PUT", path, body=definition, is_urgent=True)
 
 
 def _write(kind: str, limit: Limit, accepts: Any) -> dict[str, Any]:

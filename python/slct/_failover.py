@@ -89,11 +89,10 @@ class Failover:
         self._retry_for = retry_for if request.retry_for is None else request.retry_for
         self._random = random
         self._began = now
-        self._is_repeated = False
         self._begin_leg(now)
 
     def attempt(self, now: float) -> Attempt:
-        wait = max(0, self._leg_end - now) if self._request.waits_again or not self._is_repeated else 0
+        wait = max(0, self._leg_end - now)
         limit = min(wait + ATTEMPT_MAX, self._deadline - now) + self._request.transfer
         return Attempt(self._endpoint, wait, limit, now - self._began)
 
@@ -112,8 +111,7 @@ class Failover:
         if self._failures:
             self._nodes.prefer(self._endpoint)
         if not isinstance(read, SlctError):
-            warning = outcome.headers.get("slct-warning")
-            return NodeResponse(outcome.status, read, warning, now - self._began, self._is_repeated)
+            return NodeResponse(outcome.status, read, now - self._began)
         if not _is_end_of_wait(read) or now >= self._began + self._request.wait:
             raise read
         # A node that is about to stop ends its waits early.
@@ -134,7 +132,6 @@ class Failover:
         self._backoff = PAUSE_FIRST
 
     def _pause(self, failed: Failed, now: float) -> Pause:
-        self._is_repeated = True
         self._failures += 1
         self._lasting_failures = self._lasting_failures + 1 if failed.is_lasting else 0
         pause = 0.0

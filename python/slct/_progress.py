@@ -8,6 +8,7 @@ import logging
 import os
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable
 from contextlib import suppress
@@ -22,6 +23,24 @@ TICK = 0.5
 # After this share of the limit, a worker takes no new work and renews no leases. Those last for the rest of that time.
 STALLED_SHARE = 1 / 3
 FRAMES_MAX = 12
+# A stall of the process begins some time after the last sign of life, so this share of a lease can already end it.
+SILENCE_SHARE = 0.7
+
+
+async def warn_of_stalls(silence_max: float, has_work: Callable[[], bool]) -> NoReturn:
+    """Notices that the whole process has stood still. It runs in `_background`."""
+    while True:
+        began, had_work = time.monotonic(), has_work()
+        await asyncio.sleep(TICK / 2)
+        stall = time.monotonic() - began
+        if stall >= SILENCE_SHARE * silence_max and (had_work or has_work()):
+            log.warning(
+                "The worker could not run for %.1f s. After %g s of silence it loses its work, which runs again. "
+                "If a function holds the interpreter lock, set `lease` of the Worker to a longer time than that "
+                "takes, or move the work to a child process. Otherwise the process was suspended or short of CPU",
+                stall,
+                silence_max,
+            )
 
 
 class Progress:

@@ -63,7 +63,7 @@ class Receives:
             await asyncio.wait(earlier)
         if result := next((kept for kept in self._kept if kept["Chan"] in cases), None):
             self._take(result)
-            one.response = NodeResponse(200, {**result, "Case": cases[result["Chan"]]}, None, 0, False)
+            one.response = NodeResponse(200, {**result, "Case": cases[result["Chan"]]}, 0)
         else:
             one.is_sent = True
             one.response = await self._send(one.request)

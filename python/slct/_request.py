@@ -29,8 +29,6 @@ class Request:
     headers: Mapping[str, str] = field(default_factory=dict)
     # How long the service may hold the request, in seconds. It is sent again after each `not_ready` within this time.
     wait: float = 0
-    # If it is false, an attempt that follows a failed one does not wait.
-    waits_again: bool = True
     # It replaces the client's time for all attempts.
     retry_for: float | None = None
     # No attempt lasts beyond this many seconds. A change has no such limit, because its caller must learn the outcome.
@@ -53,11 +51,8 @@ class Request:
 class NodeResponse:
     status: int
     body: Any
-    warning: str | None
     # This many seconds have passed since the first attempt.
     elapsed: float
-    # An earlier attempt has failed, and may have taken effect.
-    is_repeated: bool
 
 
 Call: TypeAlias = Generator[Request, NodeResponse, T]

@@ -19,25 +19,25 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from . import _background, _gevent
 from ._activity import Activity
-from ._activity_limits import ActivityLimits
+from ._activity_limits import ActivityLimits, StoredLimits
+from ._activity_service import ActivityService
 from ._client import AsyncClient, Client
 from ._encode import encode
 from ._errors import SlctError
 from ._forks import counting, handling, listening
 from ._interceptors import Hooks, Interceptor, around
 from ._metrics import metrics_in
-from ._progress import Progress
-from ._queues import Requests, write_serves
+from ._progress import Progress, warn_of_stalls
 from ._request import Duration, check_type, given, milliseconds, seconds
 from ._runner import Runner
-from ._session import Session
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
 from ._transfers import Transfers
 from ._worker_heartbeat import SILENCE_MAX, send_heartbeats
 from ._workflows.definitions import Batch, Debounce, Definitions, Limits, Schedule, Workflow
-from ._workflows.service import Service, Setup
+from ._workflows.service import Service, Surroundings
 from ._workflows.step_runner import read_fakes
+from ._workflows.workflow_service import Setup, WorkflowService
 
 if TYPE_CHECKING:
     from prometheus_client import CollectorRegistry
@@ -46,10 +46,10 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 log = logging.getLogger("slct.worker")
 
-LEASE = 30
 LEASE_MAX = 3600
 # A starting application waits this time for the first session, so that a refusal can end the application.
 STARTUP_MAX = 5
+SERVES_LENGTH_MAX = 1024
 STOP_SIGNALS = signal.SIGTERM, signal.SIGINT
 
 
@@ -60,21 +60,21 @@ class Worker:
     thread cannot run, and other workers repeat the step again and again. The worker then logs for how long it was
     blocked. Set a `lease` that is longer than this time, and do the same for a debugger that stops all threads. A
     worker that freezes and comes back continues its runs, unless another worker has taken them. After 30 s without a
-    host, it cancels its running steps.
+    host, it cancels its running steps and activities. For activities, a `lease` replaces that time.
 
     Workflow code, and each step or activity that is an `async def`, share one event loop. So a blocking call in one of
     them stops them all:
 
     - After 10 s, the worker logs a warning with the blocking frame, takes no new work, and renews no leases. It keeps
-      its session if workflow code blocks.
+      its session if workflow code blocks, and its tasks while an activity that is a `def` runs.
     - After 30 s, it logs an error, and stops its heartbeats. Other workers take over its runs and tasks. If workflow
       code blocks, that run is paused with the line.
     - When the block ends, the worker takes work again. It keeps the result of a step if no other worker has taken the
       run. A step or an activity that blocks each worker is paused after ten deliveries.
     - A `lease` above 30 s replaces the 30 s, and a third of it replaces the 10 s.
 
-    In its metrics, `slct_worker_slots` is the sum of `runs` and `concurrency`. The host reports the numbers of
-    workflows, so their part of `slct_worker_running` is up to a second old. Each lost session counts as a failed poll.
+    In its metrics, `slct_worker_slots` is the sum of `runs` and `concurrency`. The host reports the numbers,
+    so `slct_worker_running` is up to a second old. Each lost session counts as a failed poll.
 
     A worker refuses to run in a process whose threads gevent has patched.
     """
@@ -111,7 +111,7 @@ class Worker:
                 that a worker has declared for its workflows.
             batches: The batches and debounces that the worker serves.
             steps: Functions that replace steps, for tests: `{charge: fake_charge}`.
-            hosts: The URLs of the hosts for its workflows. The default is SLCT_HOSTS, or the endpoints of the client.
+            hosts: The URLs of its hosts. The default is SLCT_HOSTS, or the endpoints of the client.
             runs: How many runs execute at once, 100 by default. Runs that wait do not count.
             cached: How many runs stay in memory while they wait, 1,000 by default. The others are replayed.
             concurrency: How many activities run at once, over all queues.
@@ -145,17 +145,17 @@ class Worker:
         self._limits: dict[tuple[str, str], ActivityLimits] = {}
         self._hooks = Hooks(interceptors)
         self._metrics = None if metrics is None else metrics_in(metrics)
+        self._hosts = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
+        self._options = given(Namespace=self._hosts.namespace or None, Lease=milliseconds(lease))
         self._setup: Setup | None = None
         if workflows or schedules or batches or scheduler:
-            settings = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
-            namespace = settings.namespace or None
-            options = given(Namespace=namespace, Concurrency=runs, Cached=cached, Lease=milliseconds(lease))
+            options = given(Concurrency=runs, Cached=cached)
             options |= given(Scheduler=scheduler or None, Codec=bool(client._namespace.codecs) or None)
             definitions = Definitions(workflows, schedules, batches)
             fakes = read_fakes(steps or {})
-            self._setup = Setup(definitions, settings, options, fakes, guard, self._hooks, self._metrics, threads)
+            self._setup = Setup(definitions, options, fakes, guard, threads)
         # These parts serve the activities and the workflows. The field is None until the worker runs.
-        self._parts: list[Session | Service] | None = None
+        self._parts: list[Service] | None = None
         self._is_stopped = False
         self._is_signalled = False
 
@@ -178,10 +178,9 @@ class Worker:
         - The caller gets the name of the exception's class as `code`. `never` of a retry policy matches that name
           and those of its base classes. An `ExceptionGroup` counts as the first `Failure` in it, or else as its first
           error.
-        - The worker renews the lease by itself, even while a `def` blocks. That takes one or two writes a second for
-          each task.
-        - A `timeout` includes the download of a large input and the upload of a large result. If the input does not
-          arrive in time, the worker releases the task. If the result is late, the attempt fails.
+        - The host renews the lease, even while a `def` blocks.
+        - A `timeout` does not count the download of a large input and the upload of a large result. If the download
+          alone takes that long, the worker releases the task.
         - The function can use `multiprocessing`. A child of `fork` inherits neither the worker's signal handlers nor
           its connections, so use the `Task` only in the parent.
         - The worker leaves some tasks to TypeScript workers, such as those whose limit needs code, and logs a warning.
@@ -211,7 +210,10 @@ class Worker:
                 raise RuntimeError("Register all activities before the worker runs")
             if not key or key in known:
                 raise SlctError("bad_request", f"Each activity of queue {queue} needs a name of its own: {key!r}")
-            write_serves([*known, key])
+            # A poll of the host names them all, with commas between them.
+            if len(",".join(one.replace("%", "%25").replace(",", "%2C") for one in (*known, key))) > SERVES_LENGTH_MAX:
+                message = f"The names of a queue's activities have more than {SERVES_LENGTH_MAX} characters"
+                raise SlctError("too_many", message)
             self._queues[queue] = {**known, key: Activity(function, self._hooks.activity)}
             if limits is not None:
                 self._limits[queue, key] = limits
@@ -223,7 +225,7 @@ class Worker:
         """Runs the worker, and blocks until it has stopped.
 
         The signals in `stop_on` stop it, but only if this is the main thread. A second signal ends the grace period.
-        Raises SlctError if the service refuses the first poll or session, as for a wrong token. It outlasts outages.
+        Raises SlctError if the service refuses the first session, as for a wrong token. It outlasts outages.
 
         After the grace period the call returns, even if a `def` or an `asyncio.to_thread` still blocks. But Python
         itself waits for a coroutine that ignores its cancellation, for your own executors, and for `to_thread` in your
@@ -266,36 +268,28 @@ class Worker:
         transport, runner = self._client._transport, Runner()
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
-        requests = Requests(self._client._namespace, name, self._lease or LEASE)
-        transfers = Transfers(transport, self._client._namespace)
-        progress = Progress(self._lease)
-        parts: list[Session | Service] = (
-            [] if self._setup is None else [Service(self._setup, name, self._grace, transfers, runner, progress)]
+        namespace, progress = self._client._namespace, Progress(self._lease)
+        transfers = Transfers(transport, namespace)
+        shared = Surroundings(
+            self._hosts, self._options, self._grace, self._hooks, self._metrics, transfers, runner, progress
         )
+        parts: list[Service] = [] if self._setup is None else [WorkflowService(self._setup, name, shared)]
+        workflows = [one for one, _ in self._setup.definitions.workflows] if self._setup else []
         if self._queues:
-            parts.append(
-                Session(
-                    self._queues,
-                    requests,
-                    transport,
-                    transfers,
-                    runner,
-                    progress,
-                    self._concurrency,
-                    definitions,
-                    self._metrics,
-                )
-            )
+            # A session takes over the leases that its worker has under the names of its workflows or queues.
+            is_apart = self._setup is None or self._queues.keys().isdisjoint(self._setup.definitions.names)
+            own_name = name if is_apart else f"{name[:-8]}{secrets.token_hex(4)}"
+            stored = StoredLimits(definitions, namespace, transport)
+            parts.append(ActivityService(self._queues, stored, self._concurrency, own_name, shared))
         self._parts = parts
         if self._is_stopped:
             return
         ended = threading.Event()
-        if self._lease is None:
-            heartbeats = functools.partial(self._send_heartbeats, name, ended, progress)
+        for one in {part.worker for part in parts} if self._lease is None else ():
+            heartbeats = functools.partial(self._send_heartbeats, one, ended, progress)
             threading.Thread(target=heartbeats, name="slct-heartbeat", daemon=True).start()
         try:
             with handling(stop_on, self._on_signal), counting(stop_on) as count_signals:
-                workflows = [one for one, _ in self._setup.definitions.workflows] if self._setup else []
                 log.info("Worker %s serves %s", name, ", ".join(dict.fromkeys([*workflows, *self._queues])))
                 running = _background.submit(self._run_parts(parts))
                 watching = _background.submit(self._watch_loop(progress, count_signals, running))
@@ -311,7 +305,7 @@ class Worker:
     async def lifespan(self, app: object = None) -> AsyncIterator[None]:
         """Runs the worker in the event loop of an application: `FastAPI(lifespan=worker.lifespan)`.
 
-        The start raises if the service refuses the workflows, but not during an outage. The end waits for running steps
+        The start raises if the service refuses the worker, but not during an outage. The end waits for running steps
         and activities, at most for the grace period.
 
         If the server handles SIGTERM and SIGINT, as uvicorn does, the worker stops at that signal too. It does not wait
@@ -349,22 +343,22 @@ class Worker:
         with around(self._hooks.request):
             send_heartbeats(self._client._transport, name, ended, lambda: progress.is_over_limit)
 
-    async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
+    async def _run_parts(self, parts: Sequence[Service]) -> None:
         """If the service refuses one part, the other one stops too."""
 
-        async def run(part: Session | Service) -> None:
+        async def run(part: Service) -> None:
             try:
-                if isinstance(part, Service):
-                    await part.run()
-                else:
-                    await part.run(grace=self._grace, silence_max=self._lease or SILENCE_MAX)
+                await part.run()
             finally:
                 for other in parts:
                     if other is not part:
                         other.stop(at_once=False)
 
+        stalls = warn_of_stalls(self._lease or SILENCE_MAX, lambda: any(part.has_work for part in parts))
+        watching = asyncio.create_task(stalls)
         with around(self._hooks.request):
             outcomes = await asyncio.gather(*map(run, parts), return_exceptions=True)
+        watching.cancel()
         for outcome in outcomes:
             if outcome is not None:
                 raise outcome
@@ -392,10 +386,9 @@ class Worker:
             watching.cancel()
 
     async def _until_tried(self, serving: "asyncio.Task[None]") -> None:
-        for part in self._parts or ():
-            if isinstance(part, Service):
-                events = [serving, asyncio.wrap_future(part.has_tried)]
-                await asyncio.wait(events, timeout=STARTUP_MAX, return_when=asyncio.FIRST_COMPLETED)
+        tried = asyncio.gather(*(asyncio.wrap_future(part.has_tried) for part in self._parts or ()))
+        events: list[asyncio.Future[Any]] = [serving, tried]
+        await asyncio.wait(events, timeout=STARTUP_MAX, return_when=asyncio.FIRST_COMPLETED)
 
     async def _run_in_own_loop(self, stop_on: Sequence[signal.Signals]) -> None:
         asyncio.get_running_loop().set_default_executor(DaemonExecutor())

@@ -64,4 +64,4 @@ def test_a_trigger_without_the_codec_of_its_schedule_starts_nothing():
     assert next(call).method == "GET"
     state = {"Status": "waiting", "Data": {"codec": "aes-gcm:1", "bytes": ""}}
     with pytest.raises(slct.SlctError, match="hides a value"):
-        call.send(NodeResponse(200, state, None, 0, False))
+        call.send(NodeResponse(200, state, 0))

@@ -2,6 +2,7 @@
 
 import signal
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
@@ -58,6 +59,21 @@ def test_another_worker_takes_over_long_before_the_lease_ends(client, spawn, nam
     spawn()
     worker.kill()
     assert run.result(timeout=20) == 2
+
+
+def test_the_only_attempt_of_a_task_outlasts_its_host(cluster, call, serve):
+    attempts, may_end = [], threading.Event()
+
+    def pay(task):
+        attempts.append(task.attempt)
+        return may_end.wait(PATIENCE)
+
+    serve(pay, hosts=cluster.endpoints[0])
+    run = call("pay", retry={"attempts": 1})
+    wait_for(lambda: attempts)
+    with cluster.killed("n1"):
+        may_end.set()
+    assert (run.result(timeout=PATIENCE), attempts) == (True, [1])
 
 
 def test_1000_runs_get_one_right_result_although_worker_and_leader_die(cluster, client, call, spawn, name):

@@ -3,10 +3,13 @@
 import asyncio
 import json
 import math
+import select
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from random import Random
+from socketserver import BaseRequestHandler, ThreadingTCPServer
 
 import httpx
 import pytest
@@ -123,10 +126,7 @@ def lossy(cluster):
         def forward(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
-            if server.is_refusing:
-                response = httpx.Response(403)
-            else:
-                response = upstream.request(self.command, self.path, headers=headers, content=body)
+            response = upstream.request(self.command, self.path, headers=headers, content=body)
             if not server.drops(self.path, response):
                 self.send_response(response.status_code)
                 self.end_headers()
@@ -142,7 +142,6 @@ def lossy(cluster):
         ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as server,
         ThreadPoolExecutor() as threads,
     ):
-        server.is_refusing = False
         server.handle_error = lambda *_: None
         server.endpoint = f"127.0.0.1:{server.server_port}"
         server.client = slct.Client(server.endpoint, namespace="test")
@@ -166,49 +165,74 @@ def test_a_change_whose_response_is_lost_takes_effect_once(client, lossy, name):
     assert len([path for path in seen if path != "/healthz"]) == 14
 
 
-def test_a_task_in_a_lost_response_does_not_wait_for_its_lease(lossy, call, serve):
+@pytest.fixture
+def relay(cluster):
+    """Passes connections to a node. It ends one when `drops` is true for bytes of either side."""
+
+    class Relay(BaseRequestHandler):
+        def handle(self):
+            if server.is_refusing:
+                self.request.recv(65536)
+                self.request.sendall(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n")
+                return
+            with socket.create_connection(("127.0.0.1", httpx.URL(cluster.endpoints[0]).port)) as node:
+                other = {node: self.request, self.request: node}
+                while True:
+                    source = select.select(other, (), ())[0][0]
+                    if not (data := source.recv(65536)) or server.is_refusing or server.drops(data):
+                        return
+                    other[source].sendall(data)
+
+    with ThreadingTCPServer(("127.0.0.1", 0), Relay) as server, ThreadPoolExecutor() as threads:
+        server.is_refusing, server.drops, server.daemon_threads = False, lambda _: False, True
+        server.handle_error = lambda *_: None
+        server.client = slct.Client(f"127.0.0.1:{server.server_address[1]}", namespace="test")
+        threads.submit(server.serve_forever, 0.02)
+        yield server
+        server.shutdown()
+
+
+def test_a_task_in_a_lost_message_does_not_wait_for_its_lease(relay, call, serve):
     def attempt(task):
         return task.attempt
 
     lost = []
-    lossy.drops = lambda path, response: "/poll" in path and response.json() and not lost and not lost.append(path)
-    serve(attempt, client=lossy.client, lease=3600)
+    relay.drops = lambda data: b'"Is":"attempt"' in data and not lost and not lost.append(data)
+    serve(attempt, client=relay.client, lease=3600)
     assert call("attempt", retry={"attempts": 1}).result(timeout=PATIENCE) == 1
     assert lost
 
 
-def test_a_worker_outlasts_an_outage_in_which_it_loses_a_lease(lossy, client, call, serve, name, caplog):
+def test_a_worker_outlasts_an_outage_in_which_it_loses_a_lease(relay, call, serve, caplog):
     begun = []
 
     def attempt(task):
         begun.append(task)
         if len(begun) == 1:
-            lossy.drops = lambda *_: True
+            relay.drops = lambda _: True
             task.wait_cancelled()
         return task.attempt
 
-    lossy.drops = lambda *_: False
     run = call("attempt")
-    wait_for(lambda: client.list(type=name))
-    serve(attempt, client=slct.Client(lossy.endpoint, namespace="test", retry_for=0.5), lease=1, concurrency=1)
-    wait_for(lambda: "is lost" in caplog.text and "Cannot poll" in caplog.text)
-    lossy.drops = lambda *_: False
+    serve(attempt, client=relay.client, lease=1, concurrency=1)
+    wait_for(lambda: begun and begun[0].cancelled and "has no host for its activities" in caplog.text, 10)
+    relay.drops = lambda _: False
     assert run.result(timeout=PATIENCE) > begun[0].attempt
 
 
-def test_a_result_outlasts_refusals_and_the_end_of_its_lease(lossy, client, call, serve, name):
+@pytest.mark.parametrize("retry", [{}, {"attempts": 1}])
+def test_a_result_outlasts_refusals_and_the_end_of_its_lease(relay, client, call, serve, name, retry):
     attempts = []
 
     def charge(task):
         attempts.append(task.attempt)
-        lossy.is_refusing = True
+        relay.is_refusing = True
         return "R-1"
 
-    lossy.drops = lambda *_: False
-    run = call("charge")
-    serve(charge, client=lossy.client, lease=1, concurrency=1)
+    run = call("charge", retry=retry)
+    serve(charge, client=relay.client, lease=1, concurrency=1)
     wait_for(lambda: attempts and client.list(type=name)[0].status == "pending")
-    lossy.is_refusing = False
+    relay.is_refusing = False
     assert (run.result(timeout=PATIENCE), attempts) == ("R-1", [1])
 
 

@@ -343,3 +343,20 @@ def test_never_matches_the_subclasses_of_an_error(call, serve):
     serve(parse)
     assert failure_of(call("parse", retry=TWICE | {"never": ["LookupError"]})).code == "KeyError"
     assert attempts == [1]
+
+
+def test_a_function_that_outlasts_its_timeout_keeps_its_slot(client, call, serve, name):
+    may_end = threading.Event()
+
+    def hangs():
+        may_end.wait(PATIENCE)
+
+    def quick():
+        return may_end.is_set()
+
+    serve(hangs, quick, concurrency=1)
+    assert failure_of(call("hangs", timeout="200ms", retry=ONCE)).code == "timeout"
+    task = client.start(name, activity="quick")
+    serve(quick)
+    assert task.result(timeout=PATIENCE / 2) is False
+    may_end.set()

@@ -88,6 +88,31 @@ def test_the_only_worker_keeps_the_result_of_a_step_that_has_blocked_it(work, ga
     assert attempts == [1]
 
 
+def test_a_def_activity_continues_while_the_event_loop_is_blocked(work, gate, caplog):
+    begun = threading.Event()
+
+    def scan() -> str:
+        begun.set()
+        return wait_for(lambda: "The event loop is blocked" in caplog.text and "scanned")
+
+    @slct.step
+    async def block() -> None:
+        gate.wait()
+
+    # It has the name of the queue.
+    @slct.workflow(version=1)
+    async def math() -> None:
+        await block()
+
+    work(math, activities=[scan])
+    task = work.client.start("math", activity="scan")
+    assert begun.wait(PATIENCE)
+    run = work.client.start(math)
+    assert task.result(timeout=PATIENCE) == "scanned"
+    gate.set()
+    run.result(timeout=PATIENCE)
+
+
 @pytest.mark.parametrize("in_steps, in_turn", [(0.1, 0), (0, 0.1)])
 def test_many_short_blocks_are_progress(work, gate, caplog, in_steps, in_turn):
     @slct.step

@@ -126,7 +126,7 @@ def test_a_scenario_with_a_child_and_an_activity_leaves_no_executions(slct_clust
 
     def count(cluster):
         scenario(cluster)
-        workers = [service for worker in cluster._workers for service in worker._services()]
+        workers = [worker._parts[0] for worker in cluster._workers]
         held.extend(len(one._executions._all) + len(one._attempts._asked) for one in workers)
 
     held, activities = [], {"ocr": {"read": lambda: "page"}}

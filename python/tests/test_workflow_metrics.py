@@ -64,7 +64,8 @@ def test_a_worker_counts_its_workflows_and_its_activities(work):
     wait_for(lambda: counts(registry, "runs_total") == {"order failed": 1, "math failed": 1})
     attempts = ["order pay retried", "order pay done", "math scan retried", "math scan failed"]
     assert counts(registry, "step_seconds_count") == dict.fromkeys(attempts, 1)
-    assert counts(registry, "polls_total")["work"] >= 3
+    # A retry needs no poll.
+    assert counts(registry, "polls_total")["work"] >= 2
     worker.stop()
     worker.thread.join(PATIENCE)
     assert (counts(registry, "slots"), counts(registry, "running")) == ({"": 0}, {"": 0})

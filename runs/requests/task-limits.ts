@@ -1,32 +1,19 @@
 /**
- * Applies the limits of an activity for workers that have only HTTP. A node has no code, so it uses the stored
- * definition and what the caller has computed. runs/rules/take-limits.ts decides.
+ * Applies the limits of an activity for workers that have only HTTP. runs/rules/take-limits.ts decides.
  */
-import { admit, reservedIn, type Admitted, type Arrival, type Decision } from "../rules/take-limits.js";
-import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../../protocol/definitions.js";
-import { isReference } from "../../protocol/large-values.js";
+import { admit, reservedIn, type Admitted, type Decision } from "../rules/take-limits.js";
 import { prefixOf } from "../../protocol/names.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { returnedIn, type Returned, type StoredData } from "../format/run.js";
-import { limited } from "../../protocol/serves.js";
 import { startNow } from "../format/start.js";
-import { interruptionOf, isLimited, type Task } from "../rules/task.js";
+import { definedFor, hiddenFields, offersIn, reasons, type Queue } from "../rules/task-needs.js";
+import { interruptionOf, type Task } from "../rules/task.js";
 import { knownDefinitions } from "./definitions.js";
 import type { NodeApi } from "./service.js";
 import { ignoring } from "./states.js";
 
-export interface Queue {
-  readonly definitions: readonly DefinitionOut[];
-  /**
-   * The activities that the queue's workers say they serve. A worker whose token may not declare definitions names
-   * its limits only there.
-   */
-  readonly offers: ReadonlySet<string>;
-}
-
 export async function readQueue(service: NodeApi, name: string): Promise<Queue> {
-  const { Workers = [] } = (await service.workers?.(prefixOf(name))) ?? {};
-  const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
+  const offers = offersIn(await service.workers?.(prefixOf(name)));
   return { definitions: await knownDefinitions(service, name), offers };
 }
 
@@ -35,11 +22,6 @@ interface Left {
   readonly kind: "left";
   readonly why: string;
 }
-
-const reasons = {
-  code: "has a limit that needs a TypeScript worker. Declare it with a field for its key and weight",
-  token: "has a limit that the token of the worker may not take. Declare its definition",
-} as const;
 
 /**
  * Decides whether the task may begin, and commits it if it must wait for a limit. `isDue` says that an attempt would
@@ -54,7 +36,9 @@ export async function admitTask(
   const { ID, Lock } = state;
   // A task that sleeps before its next attempt keeps its places.
   if (!isDue && !interruptionOf(task)) return { kind: "admitted", state, data: stored, spend: [], free: [] };
-  const defined = isDue ? await definedFor(service, task, queue) : { needs: [] };
+  const hidden = isDue ? hiddenFields(task, queue) : undefined;
+  const read = hidden && (await service.fields?.(hidden.reference, hidden.names));
+  const defined = isDue ? definedFor(task, queue, read) : { needs: [] };
   if (defined === undefined) return leave(service, task, reasons.code);
   const decision = admit({ ...defined, state, data: stored });
   if (decision.kind === "admitted") return decision;
@@ -67,29 +51,6 @@ export async function admitTask(
     await service.patchState(ID, { Add: [startNow], Lock });
     return decision;
   }
-}
-
-/** The needs and options of a task. Returns undefined if the task has limits, and only code can compute its needs. */
-async function definedFor(
-  service: NodeApi,
-  task: Task,
-  { definitions, offers }: Queue,
-): Promise<Pick<Arrival, "needs" | "options"> | undefined> {
-  const { activity, input } = task.input;
-  const computed = task.data.needs;
-  const definition = newestOf(definitions, activity);
-  if (definition === undefined) {
-    const isUnknown = computed === undefined && (isLimited(task) || offers.has(limited(activity)));
-    return isUnknown ? undefined : { needs: computed ?? [] };
-  }
-  const { Timeout, Priority: priority } = definition;
-  // The fields of a large input are in the store. They are read only if the caller has not computed the needs.
-  const fields = fieldsIn(definition);
-  const known = needsOf(definition, input, computed);
-  const isHidden = known === undefined && fields.length > 0 && isReference(input);
-  const read = isHidden ? await service.fields?.(input, fields) : undefined;
-  const needs = read === undefined ? known : needsOf(definition, read, computed);
-  return needs && { needs, options: { timeoutMs: Timeout && Math.round(Timeout * 1000), priority } };
 }
 
 /** Stores the reason as the problem of the task. */

@@ -17,9 +17,10 @@ import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/runs.js";
 import { viewOf } from "../views/summary.js";
 import * as rules from "../rules/task.js";
 import type { Attempt, Change, Failed, Task } from "../rules/task.js";
+import type { Queue } from "../rules/task-needs.js";
 import type { Delivery, NodeApi } from "./service.js";
 import { holdMs, looksMax, openSelects, loadRun, ignoring } from "./states.js";
-import { admitTask, leave, placesIn, readQueue, spentBy, type Queue } from "./task-limits.js";
+import { admitTask, leave, placesIn, readQueue, spentBy } from "./task-limits.js";
 
 export interface Poll {
   /** With its namespace. */

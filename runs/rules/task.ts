@@ -96,11 +96,6 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
   return { state, data, input, is: labelOf({ kind: "step", name: input.activity }) };
 }
 
-/** Whether the caller of the task says that it has a concurrency or rate limit. */
-export function isLimited({ input }: Task): boolean {
-  return input.limited === true;
-}
-
 /** The error of a task that was cancelled or has timed out. */
 export function interruptionOf({ state, data }: Task): WrittenError | undefined {
   const result = resultOf(state, cancelSelect);
@@ -156,7 +151,7 @@ export function detailsOf({ data, is }: Task, { n, t, heardAt, w, details }: Att
   return { ...(details !== undefined && { [taskOp]: details }), begun, heardAt };
 }
 
-export function limitsOf({ input }: Task): {
+export function limitsOf({ input }: Pick<Task, "input">): {
   readonly timeoutMs: number | undefined;
   readonly heartbeatMs: number | undefined;
 } {

@@ -32,6 +32,8 @@ export class Core {
   readonly requests = new Map<RequestId, { readonly asker: Asker | undefined; readonly call: Call }>();
   /** The deliveries that use a slot. */
   readonly running = new Set<Delivery>();
+  /** The slots that are used without a delivery. */
+  occupied = 0;
   /** The final commits that use no slot: those that wait for the next result, and others. Each set has up to `concurrency`. */
   readonly lingering = new Set<Delivery>();
   readonly committing = new Set<Delivery>();

@@ -73,7 +73,8 @@ export class Polls {
   }
 
   get freeSlots(): number {
-    return Math.max(0, this.#core.settings.concurrency - this.#core.running.size - this.#reserved);
+    const { settings, running, occupied } = this.#core;
+    return Math.max(0, settings.concurrency - running.size - occupied - this.#reserved);
   }
 
   /** Sends the polls that may go. @returns when the next one is due */

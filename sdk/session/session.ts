@@ -75,6 +75,9 @@ export class Session implements Holdings, Arrivals {
       case "start":
         if (core.mode === "new") core.mode = "serving";
         return;
+      case "occupied":
+        core.occupied = event.slots;
+        return;
       case "called":
         core.mode = "called";
         return this.arrive(event.state, "poll");

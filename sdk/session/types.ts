@@ -80,6 +80,8 @@ export type Event =
   | { readonly kind: "start" | "time" }
   /** A later stop can shorten the grace. Default: that of the settings. */
   | { readonly kind: "stop"; readonly graceMs?: number | undefined }
+  /** This many slots are used by functions that continue although their attempts have ended. */
+  | { readonly kind: "occupied"; readonly slots: number }
   /** The worker has taken the lease of this run by itself, without a poll. */
   | { readonly kind: "taken"; readonly state: StateOut }
   /** The service has called with a run. The session stops when it has finished with that run. */

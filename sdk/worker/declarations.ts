@@ -46,9 +46,9 @@ export class Declarations {
     { warn, interceptors, codec }: Surroundings,
   ) {
     const encrypts = codec !== undefined && codec.encrypts !== false;
-    const workflows = (definitions as readonly AnyDefinition[]).map((one) =>
-      definitionOf(one, { Version: one.version }, encrypts),
-    );
+    const workflows = (definitions as readonly AnyDefinition[])
+      .filter((one) => !one.hostedQueue)
+      .map((one) => definitionOf(one, { Version: one.version }, encrypts));
     const tasks = activities.map(({ activity }) =>
       definitionOf(
         { ...activity, accepts: activity.options.accepts, requireCodec: activity.options.requireCodec },

@@ -34,6 +34,16 @@ export class Notices {
     return this.#spend.length + this.#free.length + this.#rests.length;
   }
 
+  /** Whether a rate waits for the first steps to begin. */
+  get awaitsBegin(): boolean {
+    return this.#spend.length > 0 && !this.#hasBegun && this.#free.length === 0;
+  }
+
+  /** Whether a commit that keeps the lease would have a notice. */
+  get isDue(): boolean {
+    return this.#rests.length > 0 || (this.size > 0 && !this.awaitsBegin);
+  }
+
   /** Call this when the first steps of the run have begun. */
   begun(): void {
     this.#hasBegun = true;
@@ -76,7 +86,7 @@ export class Notices {
   /** The notices for the next commit. */
   due(keepsLease: boolean): LimitNotices {
     // A step that waits for this commit begins only after the response, so a rate must not count the start yet.
-    const isEarly = keepsLease && !this.#hasBegun && this.#free.length === 0;
+    const isEarly = keepsLease && this.awaitsBegin;
     return present({
       Spend: this.#spend.length > 0 && !isEarly ? this.#spend : undefined,
       Free: this.#free.length > 0 ? this.#free : undefined,

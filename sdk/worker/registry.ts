@@ -6,17 +6,18 @@ import { isUnmarkedTask } from "../../migrations/runs/tasks.js";
 import type { Json } from "../../protocol/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { inputOf, storedInput, restore, store } from "../values/json.js";
-import { factsOf, readData, withFacts } from "../../runs/format/format.js";
+import { factsOf, readData, withFacts, workflowOf } from "../../runs/format/format.js";
 import { hashIfReplaced } from "../../runs/format/input-hash.js";
 import { typeOf } from "../../protocol/names.js";
-import type { StoredInput, Stored, RunningData, StoredData } from "../../runs/format/run.js";
+import { taskVersion } from "../../runs/format/run.js";
+import type { StoredInput, Stored, RunningData, StoredData, TaskInput } from "../../runs/format/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
 import { isBuiltIn } from "../interpreter/for-worker.js";
 import type { Activity } from "../library/activity.js";
 import { isLimited } from "../workflow/limits.js";
 import { acceptInput, needsSchema, schemaOf } from "../workflow/accepts.js";
 import { bugOf } from "../workflow/thrown.js";
-import type { AnyDefinition, MigrationValues } from "../workflow/definition.js";
+import type { AnyDefinition, HostedQueue, MigrationValues } from "../workflow/definition.js";
 
 /** A workflow with any types of input and result. */
 export type Runnable = Pick<AnyDefinition, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
@@ -66,11 +67,19 @@ export class Registry {
   serves(activities: readonly Activity<never, unknown>[]): Map<string, readonly string[]> {
     const servesOf = (name: string) => [
       ...this.#versionsOf(name).flatMap(({ version, migrate }) => (migrate ? [version, upTo(version)] : version)),
+      ...this.#versionsOf(name, true).flatMap(({ hostedQueue }) => hostedQueue?.activities ?? []),
       ...activities
         .filter(({ queue }) => queue === name)
         .map(({ activity, limits }) => (isLimited(limits) ? limited(activity) : activity)),
     ];
     return new Map(this.names.map((name) => [name, servesOf(name)]));
+  }
+
+  /** Undefined unless the run is a task of an activity that another program has. */
+  hostedTask(data: StoredData): { readonly queue: HostedQueue; readonly input: TaskInput } | undefined {
+    const queue = this.#versionsOf(workflowOf(data), true)[0]?.hostedQueue;
+    const input = data.version === taskVersion ? (data.input as unknown as TaskInput | null) : null;
+    return input && queue?.activities.includes(input.activity) ? { queue, input } : undefined;
   }
 
   /** A queue may have the same name as a workflow, so the caller says which of the two it means. */

@@ -3,8 +3,10 @@
  * decides.
  */
 import { admit, wakeOf, type Admitted, type Arrival } from "../../runs/rules/take-limits.js";
+import { reasons } from "../../runs/rules/task-needs.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { fieldsIn, needsOf, withStopped } from "../../protocol/definitions.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
 import { factsOf, readData } from "../../runs/format/format.js";
 import { isHidden, isReference } from "../../protocol/large-values.js";
 import { withTimeoutOfDefinition } from "../../runs/rules/rewind/data.js";
@@ -13,7 +15,7 @@ import { startNow } from "../../runs/format/start.js";
 import type { Demand } from "../workflow/limits.js";
 import { bugOf } from "../workflow/thrown.js";
 import { write, type Coding } from "../values/coding.js";
-import { isSlctError } from "../values/errors.js";
+import { isSlctError, SlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import { optionsOf } from "../values/start.js";
 import type { LeaseHandle } from "./lease-handle.js";
@@ -35,14 +37,25 @@ export async function admission(
     stored.defaults !== undefined ||
     factsOf(stored).isUnpinned ||
     isMovedUnstarted(stored, runtime);
-  const isDue = wakeOf(state, stored) !== undefined && ((await runtime.declarations.isOverruled()) || mayDiffer);
-  const defined = isDue ? await definedFor(stored, lease, runtime) : { data: stored, needs: [] };
-  const decision = admit({ state, ...defined });
-  if (decision.kind === "admitted") return decision;
+  const hosted = runtime.registry.hostedTask(stored);
+  const isDue =
+    wakeOf(state, stored) !== undefined && (hosted || (await runtime.declarations.isOverruled()) || mayDiffer);
+  const leave = (why: string) => new SlctError("unknown_process", `the activity ${hosted?.input.activity} ${why}.`);
+  const read = () =>
+    hosted?.queue.limitsOf({ input: hosted.input, data: stored }, lease.client) ?? definedFor(stored, lease, runtime);
+  const defined = isDue ? await read() : { needs: [] };
+  if (defined === undefined) throw leave(reasons.code);
+  const decision = admit({ state, data: stored, ...defined });
+  if (decision.kind === "admitted") {
+    if (hosted && !state.Results.some(({ Select }) => Select === cancelSelect))
+      await hosted.queue.prepare(state.ID, hosted.input, lease);
+    return decision;
+  }
   const { patch, data } = decision;
   try {
     await lease.store(data ? { ...patch, Data: await write(runtime.codingFor(lease), data) } : patch);
   } catch (error) {
+    if (hosted && isSlctError(error, "forbidden")) throw leave(reasons.token);
     // The run was interrupted before it got its timeout.
     if (!isSlctError(error, "already_resolved")) throw error;
     await lease.store({ Add: [startNow] });

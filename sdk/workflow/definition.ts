@@ -1,6 +1,9 @@
 /**
  * The definition of a workflow: a name, a version, and an async function.
  */
+import type { StoredData, TaskInput } from "../../runs/format/run.js";
+import type { Arrival } from "../../runs/rules/take-limits.js";
+import type * as web from "../values/web.js";
 import type { StandardSchema } from "../values/channel.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
@@ -75,6 +78,22 @@ export interface MigrationValues<Input> {
   readonly carry?: Json;
 }
 
+/** A queue whose activities are in another program. */
+export interface HostedQueue {
+  readonly activities: readonly string[];
+  /** What a task needs of its limits. Undefined if only code can compute that. */
+  limitsOf(
+    task: { readonly input: TaskInput; readonly data: StoredData },
+    client: object,
+  ): Promise<Pick<Arrival, "needs" | "options"> | undefined>;
+  /** Lets the other program read the input, before an attempt begins. */
+  prepare(
+    id: string,
+    input: TaskInput,
+    lease: { readonly client: object; readonly signal: web.AbortSignal },
+  ): Promise<void>;
+}
+
 /** A workflow that a worker can execute and a client can start. */
 export interface Definition<Input, Output> extends DefinitionRef<Input, Output> {
   readonly run: (p: RunContext, input: Input) => PromiseLike<Output>;
@@ -83,6 +102,8 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly lacks?: (input: Json) => string | undefined;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
+  /** Only the queue of a host has this. */
+  readonly hostedQueue?: HostedQueue;
   /** The code only passes values on, so it gets their forms, which may be those of another language. */
   readonly passesValues?: true;
   /** The code gets the reference to a value with more bytes than this, and not the value. Only a host sets it. */

@@ -20,7 +20,7 @@ const unawaitedMsMax = 60_000;
 interface Owner {
   readonly run: Run;
   readonly turns: Turns;
-  readonly remote: { uncaughtErrors(): Promise<unknown[]> } | undefined;
+  readonly remote: { uncaughtErrors?(): Promise<unknown[]> } | undefined;
   select(scope: Scope, select: Pick<OpenSelect, "cases" | "choice">, onOpen: () => void): Promise<unknown>;
 }
 
@@ -66,7 +66,7 @@ export class UnawaitedWork {
     const failed = late.filter(({ op }) => this.#hasFailed(op));
     const [unfinished] = [...failed, ...this.#work()];
     const { remote } = this.#owner;
-    const remoteErrors = remote ? await remote.uncaughtErrors() : [];
+    const remoteErrors = remote?.uncaughtErrors ? await remote.uncaughtErrors() : [];
     // An error that the code has caught does not count, because a compensation may treat some work as optional.
     const uncaught = [...this.#turns.uncaught.values(), ...remoteErrors];
     const errors = [...uncaught, ...(unfinished ? [this.#lateError(unfinished)] : [])];

@@ -30,7 +30,6 @@ class Plain(Transport):
         self._url = url
         self._open: set[asyncio.Task[Any]] = set()
         self._is_cut = False
-        self.on_poll: Callable[[str], object] = lambda _: None
 
     async def send(self, request: Request) -> NodeResponse:
         if self._is_cut:
@@ -44,9 +43,7 @@ class Plain(Transport):
             self._open.discard(task)
         if isinstance(body := self._read(request, response), SlctError):
             raise body
-        if request.path.endswith("/poll"):
-            self.on_poll(request.path)
-        return NodeResponse(response.status, body, response.headers.get("slct-warning"), 0, False)
+        return NodeResponse(response.status, body, 0)
 
     def cut(self) -> None:
         """Cancels the tasks that send a request, now and later."""
@@ -96,7 +93,7 @@ class Control(Plain):
             response = await self._watched(self._once(replace(request, headers=headers), 0, waited))
             waited += int(response.headers.get("slct-test-waited", 0)) / 1000
             if not isinstance(body := self._read(request, response), SlctError):
-                return NodeResponse(response.status, body, response.headers.get("slct-warning"), waited, False)
+                return NodeResponse(response.status, body, waited)
             is_early = "slct-test-waited" in response.headers and milliseconds(wait - waited) != 0
             if not (is_early and _is_end_of_wait(body)):
                 raise body

@@ -10,7 +10,6 @@ from typing import Any, TypeAlias
 from .. import _background
 from .._client import Client
 from .._codec import Codec
-from .._session import Session
 from .._worker import Worker
 from .._workflows.service import Service
 from .transports import Control, Plain, in_worker
@@ -31,20 +30,15 @@ class _Worker(Worker):
 
     def __init__(self, client: Client, **options: Any) -> None:
         super().__init__(client, **options)
-        self.full_name = ""
         self.has_parts: Future[None] = Future()
 
-    async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
-        self.full_name = parts[0]._worker if isinstance(parts[0], Service) else parts[0]._requests.worker
+    async def _run_parts(self, parts: Sequence[Service]) -> None:
         self.has_parts.set_result(None)
         await super()._run_parts(parts)
 
     def crash(self) -> None:
         for part in self._parts or ():
-            if isinstance(part, Service):
-                part._is_over.set()
-            else:
-                part.stop(at_once=True)
+            part._is_over.set()
 
 
 class TestWorker:
@@ -71,21 +65,18 @@ class TestWorker:
             named = functions.items() if isinstance(functions, Mapping) else [(None, one) for one in functions]
             for name, function in named:
                 self._worker.activity(queue, name)(function)
-        polled: dict[str, Future[None]] = {
-            client._namespace.path("queue", queue, "poll"): Future() for queue in self._worker._queues
-        }
-        self._transport.on_poll = lambda path: None if polled[path].done() else polled[path].set_result(None)
         self._ended: Future[None] = Future()
         decimal_context = decimal.getcontext().copy()
         threading.Thread(target=self._run, args=(decimal_context,), name="slct-test-worker", daemon=True).start()
         self._until(self._worker.has_parts)
-        for begun in [*(part.has_tried for part in self._services()), *polled.values()]:
-            self._until(begun)
+        self._parts = self._worker._parts or []
+        for part in self._parts:
+            self._until(part.has_tried)
 
     @property
     def name(self) -> str:
         """The name of the worker, as timelines show it."""
-        return self._worker.full_name
+        return self._parts[0].worker
 
     def kill(self) -> None:
         """Ends the worker as a crash does. Its steps are cancelled, and their results are not stored.
@@ -94,7 +85,8 @@ class TestWorker:
         """
         if not self._is_killed:
             self._halt()
-            self._control.call("kill", Worker=self.name)
+            for name in {part.worker for part in self._parts}:
+                self._control.call("kill", Worker=name)
             self._join()
 
     def _halt(self) -> None:
@@ -128,14 +120,9 @@ class TestWorker:
             self._join()
             self._ended.result()
 
-    def _services(self) -> list[Service]:
-        return [part for part in self._worker._parts or () if isinstance(part, Service)]
-
     def _running(self) -> Iterator[tuple[object, str]]:
         """Returns the attempts that have not ended, each with a description. Call it in `_background`."""
-        for part in () if self._is_killed else self._worker._parts or ():
-            if isinstance(part, Service):
-                attempts = [one for one in part._attempts._asked.values() if one.outcome is None and not one.is_queued]
-                yield from ((one, f"A step of {one.step.run_id}") for one in attempts)
-            else:
-                yield from ((lease, f"The activity {lease._task.id}") for lease, _ in part._held.values())
+        for part in () if self._is_killed else self._parts:
+            attempts = [one for one in part._attempts._asked.values() if one.outcome is None and not one.is_queued]
+            what = "A step of" if part.what == "workflows" else "The activity"
+            yield from ((one, f"{what} {one.step.run_id}") for one in attempts)

@@ -5,13 +5,12 @@ It runs in `_background`. Only `heartbeat` and `publish` are called by the threa
 
 import asyncio
 import functools
-import logging
 import threading
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple, Protocol
 
 from .._codecs import Codecs
 from .._decode import shown
@@ -20,18 +19,14 @@ from .._forms import stored_json, to_json
 from .._large import Large, size_text, without_store, write_lost
 from .._transfers import Transfers, is_lasting
 from .coding import decode_if_possible, encode_outcome
-from .execution import Info
 from .executions import ENVELOPE_BYTES
 from .mailbox import Mailbox
 from .session import Session
 from .step_context import StepContext
-from .step_definitions import StepCall
-from .step_runner import CANCELLED, StepRunner
 from .wire import Wire
 
-log = logging.getLogger("slct.worker")
-
-# In seconds after the end of its session: an attempt that no host has asked for is stopped, and later forgotten.
+# In seconds. An attempt that no host asks for is stopped so long after the end of its session, and forgotten so long
+# after the next one has opened.
 UNCLAIMED_MAX = 30
 KEPT_MAX = 600
 HEARTBEAT_EVERY = 0.05
@@ -40,6 +35,7 @@ REPUBLISH_BYTES_MAX = 2 * 1024 * 1024
 # After this many bytes, a source waits until they are stored.
 UNCONFIRMED_BYTES_MAX = 128 * 1024
 
+CANCELLED: Wire = {"Error": {"Message": "The attempt was cancelled", "Code": "cancelled"}}
 _STREAM_LOST = {
     "Error": {
         "Message": f"The host was lost after the attempt had published more than {REPUBLISH_BYTES_MAX} bytes",
@@ -49,11 +45,11 @@ _STREAM_LOST = {
 
 
 class Attempt:
-    def __init__(self, message: Wire, info: Info, session: Session, io: Mailbox, codecs: Codecs) -> None:
+    def __init__(self, message: Wire, work: "Work", session: Session, io: Mailbox, codecs: Codecs) -> None:
         self.id: str = message["ID"]
         self._codecs = codecs
         last_details = shown(decode_if_possible(codecs, message["LastDetails"])) if "LastDetails" in message else None
-        self.step = StepContext(info.id, message["Key"], message["Attempt"], last_details, self, info.headers)
+        self.step = StepContext(work.run_id, message["Key"], message["Attempt"], last_details, self, work.headers)
         self.outcome: Wire | None = None
         self.timers: list[asyncio.TimerHandle] = []
         self._io = io
@@ -69,9 +65,9 @@ class Attempt:
         self._unconfirmed_bytes = 0
         self._details = b""
         self._has_beaten = False
-        self._has_returned = False
+        self.has_returned = False
         self.is_queued = False
-        """It waits for a thread."""
+        """It waits for a thread or a slot."""
 
     def heartbeat(self, details: Any) -> None:
         if details is not None:
@@ -100,10 +96,13 @@ class Attempt:
             self.is_queued = is_queued
             self._send(b"heartbeat", b',"Queued":true' if is_queued else b',"Queued":false')
 
+    def on_begin(self) -> None:
+        self._send(b"heartbeat", b',"Begun":true')
+
     async def upload(self, outcome: Wire, transfers: Transfers) -> Wire:
         """The outcome with JSON for its large value. The limits of the step do not count this time."""
         large: Large = outcome["Value"]
-        self._has_returned = True
+        self.has_returned = True
         self._send(b"returned", b"")
         try:
             written = {**outcome, "Value": await transfers.put(large, lambda: self.step.cancelled, is_result=True)}
@@ -136,7 +135,7 @@ class Attempt:
             self._send(b"heartbeat", self._details)
         if self.outcome is not None:
             self._send_outcome(self.outcome)
-        elif self._has_returned:
+        elif self.has_returned:
             self._send(b"returned", b"")
         elif self.is_queued:
             self._send(b"heartbeat", b',"Queued":true')
@@ -190,11 +189,27 @@ class Attempt:
         self._send(b"ended", fields and b"," + fields)
 
 
+class Work(NamedTuple):
+    """The function that an attempt runs."""
+
+    run_id: str
+    headers: Mapping[str, str]
+    start: Callable[[Attempt, Callable[[Wire], object]], None]
+    """The second argument gets the fields of `ended`."""
+
+
+class AttemptRunner(Protocol):
+    def stop(self) -> None: ...
+    def cancel(self, attempt: Attempt) -> None: ...
+    def waits_for_loop(self, attempt: Attempt) -> bool: ...
+
+
 class Attempts:
-    def __init__(self, runner: StepRunner, io: Mailbox, transfers: Transfers) -> None:
+    def __init__(self, runner: AttemptRunner, io: Mailbox, transfers: Transfers) -> None:
+        self.unclaimed_max: float = UNCLAIMED_MAX
         self._transfers = transfers
         self._uploads: set[asyncio.Task[None]] = set()
-        self._runner = runner
+        self.runner = runner
         self._io = io
         # The attempts of this session have `N` as their key, and those of earlier sessions have `ID`.
         self._asked: dict[int, Attempt] = {}
@@ -207,10 +222,15 @@ class Attempts:
         return not (self._asked or self._unclaimed)
 
     @property
+    def has_outcomes(self) -> bool:
+        """Whether a function has ended, and the host has not stored that yet."""
+        return any(one.outcome is not None or one.has_returned for one in self._asked.values())
+
+    @property
     def ids(self) -> list[str]:
         return list(self._unclaimed)
 
-    def begin(self, message: Wire, session: Session, find: Callable[[int, str], tuple[Info, StepCall] | None]) -> None:
+    def begin(self, message: Wire, session: Session, find: Callable[[Wire], Work | None]) -> None:
         n = message["N"]
         if (attempt := self._unclaimed.pop(message["ID"], None)) is not None:
             self._asked[n] = attempt
@@ -218,11 +238,10 @@ class Attempts:
                 attempt.timers.pop().cancel()
             if not attempt.attach(session, n):
                 self._cancel(attempt)
-        elif (found := find(message["Run"], message["Op"])) is not None:
-            attempt = self._asked[n] = Attempt(message, found[0], session, self._io, self._transfers.codecs)
+        elif (work := find(message)) is not None:
+            attempt = self._asked[n] = Attempt(message, work, session, self._io, self._transfers.codecs)
             self._running += 1
-            on_end = functools.partial(self._on_end, attempt, found[1])
-            self._runner.start(found[1], attempt.step, on_end, attempt.on_queue)
+            work.start(attempt, functools.partial(self._on_end, attempt))
         else:
             # Its iteration or its execution has ended in the meantime.
             session.send(to_json({"Is": "ended", "N": n, **CANCELLED}))
@@ -230,7 +249,7 @@ class Attempts:
     def drop_unbegun(self) -> None:
         """Forgets the attempts that wait for a blocked event loop. Another worker may have run them when it moves."""
         for n, attempt in list(self._asked.items()):
-            if self._runner.waits_for_loop(attempt.step):
+            if self.runner.waits_for_loop(attempt):
                 self._cancel(attempt)
                 del self._asked[n]
 
@@ -254,9 +273,14 @@ class Attempts:
             if (earlier := self._unclaimed.get(attempt.id)) is not None:
                 self._cancel(earlier)
             self._unclaimed[attempt.id] = attempt
-            later = self._io.loop.call_later
-            attempt.timers = [later(UNCLAIMED_MAX, self._cancel, attempt), later(KEPT_MAX, self._forget, attempt)]
+            attempt.timers = [self._io.loop.call_later(self.unclaimed_max, self._cancel_function, attempt)]
         self._asked.clear()
+
+    def on_open(self) -> None:
+        """A host can ask for the attempts from now on."""
+        for attempt in self._unclaimed.values():
+            if len(attempt.timers) == 1:
+                attempt.timers.append(self._io.loop.call_later(KEPT_MAX, self._forget, attempt))
 
     def cancel_all(self) -> None:
         for attempt in self._unclaimed.values():
@@ -270,14 +294,8 @@ class Attempts:
             with suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._is_idle.wait(), timeout)
 
-    def _on_end(self, attempt: Attempt, call: StepCall, outcome: Wire) -> None:
-        codecs = self._transfers.codecs
-        if codecs.writer and "Error" in outcome and not outcome.get("Final") and not attempt.step.cancelled:
-            # The warning of the host lacks the message.
-            log.warning(
-                "Step %s (%s) failed: %s", call.definition.name, attempt.step.run_id, outcome["Error"]["Message"]
-            )
-        outcome = encode_outcome(codecs, call.ended(outcome))
+    def _on_end(self, attempt: Attempt, outcome: Wire) -> None:
+        outcome = encode_outcome(self._transfers.codecs, outcome)
         if isinstance(outcome.get("Value"), Large):
             upload = asyncio.create_task(self._upload(attempt, outcome))
             self._uploads.add(upload)
@@ -295,9 +313,15 @@ class Attempts:
             self._is_idle.set()
 
     def _cancel(self, attempt: Attempt) -> None:
-        self._runner.cancel(attempt.step)
+        self.runner.cancel(attempt)
         attempt.release_sources()
 
+    def _cancel_function(self, attempt: Attempt) -> None:
+        """The upload of a result continues."""
+        if not attempt.has_returned:
+            self._cancel(attempt)
+
     def _forget(self, attempt: Attempt) -> None:
+        self._cancel(attempt)
         if self._unclaimed.get(attempt.id) is attempt:
             del self._unclaimed[attempt.id]

@@ -11,8 +11,8 @@ from .executions import write_turns
 from .session import Session
 from .wire import Wire
 
-# The host has this many milliseconds to pause a run, and then it releases the others.
-PAUSING_MAX = 3000
+# The host has this many seconds to pause a run, and then it releases the others.
+PAUSING_MAX = 3
 
 
 async def leave_when_blocked(session: Session, progress: Progress, running_turns: Callable[[], int | None]) -> None:
@@ -24,9 +24,9 @@ async def leave_when_blocked(session: Session, progress: Progress, running_turns
     await progress.until(lambda: progress.is_over_limit or (progress.is_stalled and running_turns() is None))
     if (n := running_turns()) is not None:
         session.send(write_turns(n, [to_json([_write_bug(progress)])]))
-        session.send(to_json({"Is": "stop", "Grace": PAUSING_MAX}))
+        session.stop(PAUSING_MAX)
         # The host ends the session before this time is over, unless it is in trouble itself.
-        await asyncio.sleep(3 * PAUSING_MAX / 1000)
+        await asyncio.sleep(3 * PAUSING_MAX)
     raise SlctError("timeout", "The event loop of the worker is blocked")
 
 

@@ -387,6 +387,7 @@ class Definitions:
                 raise TypeError(f"{one!r} is no workflow: decorate it with @slct.workflow(version=1)")
             if self.workflows.setdefault((one.name, one.version), one) is not one:
                 raise SlctError("bad_request", f"Two workflows have the name {one.name} and the version {one.version}")
+        self.names = {name for name, _ in self.workflows} | {one.declaration["Name"] for one in batches}
         self._others = given(
             Schedules=[one.declaration for one in schedules] or None,
             Batches=[one.declaration for one in batches if isinstance(one, Batch)] or None,

@@ -9,7 +9,7 @@ from typing import Any
 from .._decode import WHOLE, decode_as, shown
 from .._encode import encode_with_forms
 from .._errors import Failure, SlctError, describe, main_error, trace_of
-from .._forms import revive
+from .._forms import revive, stored_json
 from .._remote_errors import read_error, split_details
 from .._request import given
 from .._subclasses import blank, class_named, mixed_class, name_of, with_attributes, write_classes
@@ -18,6 +18,8 @@ from .wire import Wire
 
 # The most exceptions that are followed from one.
 ERRORS_MAX = 2048
+# One request stores the error of a task twice.
+DETAILS_BYTES_MAX = 1984 * 1024
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
 _NO_ATTRIBUTE = ". Only a subclass of Failure keeps its public attributes, and none from an activity. Use its details"
@@ -46,19 +48,22 @@ def write_bug(error: BaseException, place: str | None = None) -> Wire:
     return {**bug, "Place": place} if (place := places.of_error(error) or place) else bug
 
 
-def write_error(error: BaseException) -> Wire:
-    """A Failure that an operation has raised is passed on as it came."""
+def write_error(error: BaseException, *, is_of_task: bool = False) -> Wire:
+    """A Failure that an operation has raised is passed on as it came. That of a task has only its details."""
     code, message = describe(error)
     main = main_error(error)
     wire: Wire = {"Message": message, "Code": code, **trace_of(error)}
     if not isinstance(main, Failure):
         return wire
-    if received := vars(main).get("_received"):
+    if not is_of_task and (received := vars(main).get("_received")):
         wire = {**received, "Message": received["Message"] if main is error else message, "Code": code}
     elif type(main) is not Failure:
         wire["Class"] = name_of(type(main))
     try:
-        details = with_attributes(encode_with_forms(main.details, "details"), main)
+        details = encode_with_forms(main.details, "details")
+        if is_of_task and len(stored_json(details)) > DETAILS_BYTES_MAX:
+            raise SlctError("too_large", f"they have more than {DETAILS_BYTES_MAX} bytes")
+        details = details if is_of_task else with_attributes(details, main)
     except Exception as problem:
         return {**wire, "Message": f"{message} (its details are left out: {describe(problem)[1]})"}
     return wire if details is None else {**wire, "Details": details}

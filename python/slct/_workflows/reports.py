@@ -4,7 +4,6 @@ import logging
 
 from .._interceptors import Hooks
 from .._metrics import Metrics
-from .definitions import Definitions
 from .interception import Interception
 from .mailbox import Mailbox
 from .wire import Wire
@@ -15,8 +14,8 @@ KINDS = ("left", "attempted", "polled", "load")
 
 
 class Reports:
-    def __init__(self, definitions: Definitions, hooks: Hooks, metrics: Metrics | None, program: Mailbox) -> None:
-        self._workflows = {name for name, _ in definitions.workflows}
+    def __init__(self, workflows: set[str], hooks: Hooks, metrics: Metrics | None, program: Mailbox) -> None:
+        self._workflows = workflows
         self._hooks = hooks
         self._metrics = metrics
         self._program = program
@@ -28,7 +27,7 @@ class Reports:
         """The field of the first request."""
         if self._metrics is not None:
             return {"Reports": list(KINDS)}
-        return {"Reports": ["left"]} if self._hooks.ended else {}
+        return {"Reports": ["left"]} if self._hooks.ended and self._workflows else {}
 
     def closed(self, *, has_failed: bool) -> None:
         """A session has ended, or could not begin. The host polls for this worker, so that counts as a failed poll."""

@@ -73,6 +73,10 @@ class Session:
         self._outbox.append(message)
         self._is_due.set()
 
+    def stop(self, grace: float) -> None:
+        """The host takes no new work, and releases the rest after this many seconds."""
+        self.send(to_json({"Is": "stop", "Grace": round(grace * 1000)}))
+
     async def run(
         self,
         declaration: Wire,

@@ -12,6 +12,7 @@ from .._interceptors import AttemptCall, Hook, call_within
 from .._large import pack_result
 from .._request import given
 from .._runner import Job, Runner
+from .attempts import CANCELLED, Attempt
 from .failures import write_step_error
 from .step_context import StepContext, current_attempt
 from .step_definitions import Definition, StepCall
@@ -20,8 +21,6 @@ from .thread_queue import ThreadQueue
 from .wire import Wire
 
 log = logging.getLogger("slct.worker")
-
-CANCELLED: Wire = {"Error": {"Message": "The attempt was cancelled", "Code": "cancelled"}}
 
 
 def read_fakes(steps: Mapping[Any, Callable[..., Any]]) -> dict[Definition, Callable[..., Any]]:
@@ -38,7 +37,9 @@ class StepRunner:
         threads: ThreadQueue,
         fakes: Mapping[Definition, Callable[..., Any]],
         hooks: Sequence[Hook],
+        is_encoded: bool,
     ) -> None:
+        self._is_encoded = is_encoded
         self._runner = runner
         self._threads = threads
         self._fakes = fakes
@@ -48,25 +49,26 @@ class StepRunner:
         self._last_chances: set[StepContext] = set()
         self._is_stopping = False
 
-    def start(
-        self, call: StepCall, step: StepContext, on_end: Callable[[Wire], object], on_queue: Callable[[bool], object]
-    ) -> None:
-        """`on_end` gets the fields of `ended`. `on_queue` tells when a wait for a thread begins and ends."""
-        definition = call.definition
+    def start(self, call: StepCall, attempt: Attempt, on_end: Callable[[Wire], object]) -> None:
+        """`on_end` gets the fields of `ended`."""
+        definition, step = call.definition, attempt.step
         fake = self._fakes.get(definition)
         args, kwargs = call.for_attempt()
         code = functools.partial(definition.function if fake is None else fake, *args, **kwargs)
         if self._hooks:
-            attempt = AttemptCall(step.run_id, definition.name, None, step.headers, step.attempt)
-            code = functools.partial(call_within, self._hooks, attempt, code)
+            hooked = AttemptCall(step.run_id, definition.name, None, step.headers, step.attempt)
+            code = functools.partial(call_within, self._hooks, hooked, code)
 
         def end(outcome: Wire) -> None:
             del self._jobs[step]
             self._last_chances.discard(step)
-            on_end(outcome)
+            if self._is_encoded and "Error" in outcome and not outcome.get("Final") and not step.cancelled:
+                # The warning of the host lacks the message.
+                log.warning("Step %s (%s) failed: %s", definition.name, step.run_id, outcome["Error"]["Message"])
+            on_end(call.ended(outcome))
 
         def begin() -> None:
-            on_queue(False)
+            attempt.on_queue(False)
             self._runner.start(job)
 
         returned, raised = functools.partial(_returned, definition, step), functools.partial(_raised, definition, step)
@@ -79,13 +81,14 @@ class StepRunner:
         job.on_thread_end = functools.partial(self._threads.end, step)
         self._threads.add(step, begin)
         if self._threads.is_waiting(step):
-            on_queue(True)
+            attempt.on_queue(True)
             if definition.command.get("Options", {}).get("retry", {}).get("attempts") == 1:
                 self._last_chances.add(step)
             if self._is_stopping:
                 self.stop()
 
-    def cancel(self, step: StepContext) -> None:
+    def cancel(self, attempt: Attempt) -> None:
+        step = attempt.step
         if step.cancelled:
             return
         step._cancelled.set()
@@ -105,8 +108,8 @@ class StepRunner:
             if self._threads.is_waiting(step := self._last_chances.pop()):
                 self._threads.begin(step)
 
-    def waits_for_loop(self, step: StepContext) -> bool:
-        return (job := self._jobs.get(step)) is not None and job.is_async and not job.has_begun
+    def waits_for_loop(self, attempt: Attempt) -> bool:
+        return (job := self._jobs.get(attempt.step)) is not None and job.is_async and not job.has_begun
 
 
 def _returned(definition: Definition, step: StepContext, value: object) -> Wire:

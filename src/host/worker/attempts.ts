@@ -7,10 +7,10 @@ import type { RunningData } from "../../../runs/format/run.js";
 import { restoreOf } from "../../../sdk/client/access.js";
 import type { Run } from "../../../sdk/interpreter/for-code.js";
 import type { StepContext } from "../../../sdk/workflow/context.js";
-import { Failure, remoteError, writeError } from "../../../sdk/values/errors.js";
+import { Failure, isSlctError, remoteError, writeError } from "../../../sdk/values/errors.js";
 import { failureOf, writtenErrorOf } from "./errors.js";
 import type { Link } from "./link.js";
-import type { AttemptMessage, Ended, Refused } from "./messages.js";
+import type { AttemptMessage, AttemptOrder, Ended, Refused } from "./messages.js";
 import { wrong } from "./schemas.js";
 import { fromWire } from "./values.js";
 import { weightOf } from "./weight.js";
@@ -43,15 +43,14 @@ export function restoreIn(attempt: string): string | undefined {
 
 export interface Order {
   readonly run: Run;
-  /** The number of the execution that has asked for the step. */
-  readonly number: number;
-  /** The names that the worker and the journal have for the step. */
-  readonly op: string;
+  /** Tells the worker which function to run. */
+  readonly subject: Pick<AttemptOrder, "Run" | "Op" | "Task">;
+  /** The name that the journal has for the step. */
   readonly entry: string;
   /** The line of the user's code that has called the step. */
   readonly place?: string | undefined;
   /** Gets the message with which the attempt has ended, even if it has failed. */
-  readonly onEnded: (ended: Ended) => void;
+  readonly onEnded?: (ended: Ended) => void;
 }
 
 /** See sdk/worker/attempt.ts. */
@@ -60,6 +59,8 @@ interface HostedStep extends StepContext {
   endLimits(): void;
   /** They apply again, from now. */
   restartLimits(): void;
+  /** Tells a rate that the function of a task has begun. */
+  readonly onBegun?: (() => void) | undefined;
 }
 
 interface Held {
@@ -73,6 +74,9 @@ export class Attempts {
   weight = 0;
   /** The client of the session, which knows whether the cluster was restored. */
   client: object | undefined;
+  /** Gets the number of tasks whose functions continue although the host no longer waits for them. */
+  onOverdue: (count: number) => void = () => undefined;
+  readonly #overdue = new Set<number>();
   /** The IDs of the attempts that the worker has from earlier sessions. */
   readonly #kept: ReadonlySet<string>;
   readonly #link: Link;
@@ -98,7 +102,12 @@ export class Attempts {
     const { signal } = step;
     const stream = new Publications(step, order.place, (change) => (this.weight += change));
     let n = 0;
-    const abort = () => this.#link.send({ Is: "abort", N: n });
+    const abort = () => {
+      this.#link.send({ Is: "abort", N: n });
+      if (order.subject.Task && isSlctError(signal.reason) && !(signal.reason instanceof Failure))
+        this.onOverdue(this.#overdue.add(n).size);
+    };
+    if (this.isKept(order.run, step)) (step as HostedStep).onBegun?.();
     const ended = await new Promise<Ended>((resolve, fail) => {
       const refuse = ({ kind, problem }: Refused) => {
         const message = `The host refuses \`${kind}\` of the step: ${problem}`;
@@ -117,7 +126,7 @@ export class Attempts {
       n = this.#link.ask((N) => lineOf({ N, ID: this.#idOf(order.run, step) }, order, step), {
         fail,
         take: (message) => {
-          if (message.Is === "turns" || message.Is === "fields")
+          if (message.Is === "turns" || message.Is === "fields" || message.Is === "input")
             throw wrong(`question ${message.N} needs ended, not ${message.Is}`);
           return take(message);
         },
@@ -125,9 +134,10 @@ export class Attempts {
       if (signal.aborted) abort();
       signal.addEventListener("abort", abort);
     }).finally(() => signal.removeEventListener("abort", abort));
+    if (this.#overdue.delete(n)) this.onOverdue(this.#overdue.size);
     const refusal = await stream.done;
     this.#noteEnd(order, n);
-    order.onEnded(ended);
+    order.onEnded?.(ended);
     if (refusal) throw refusal;
     if (ended.Error === undefined) return ended;
     if (signal.aborted && !ended.Final) throw signal.reason;
@@ -169,19 +179,17 @@ export class Attempts {
   }
 }
 
-function takeHeartbeat(step: HostedStep, { Value, Queued }: Extract<AttemptMessage, { Is: "heartbeat" }>): void {
-  if (Queued === undefined) step.heartbeat(fromWire(Value));
+function takeHeartbeat(step: HostedStep, { Value, Queued, Begun }: Extract<AttemptMessage, { Is: "heartbeat" }>): void {
+  if (Begun) step.onBegun?.();
+  else if (Queued === undefined) step.heartbeat(fromWire(Value));
   else if (Queued) step.endLimits();
   else if (!step.signal.aborted) step.restartLimits();
 }
 
-function lineOf(
-  { N, ID }: { readonly N: number; readonly ID: string },
-  { number, op }: Order,
-  step: StepContext,
-): string {
+function lineOf({ N, ID }: { readonly N: number; readonly ID: string }, { subject }: Order, step: StepContext): string {
   const { attempt: Attempt, idempotencyKey: Key, lastDetails: LastDetails } = step;
-  return JSON.stringify({ Is: "attempt", N, Run: number, Op: op, ID, Attempt, Key, LastDetails });
+  const AwaitsBegin = (step as HostedStep).onBegun && true;
+  return JSON.stringify({ Is: "attempt", N, ...subject, ID, Attempt, Key, LastDetails, AwaitsBegin });
 }
 
 /** Passes the values of one attempt to its streams in their order, as fast as there is room. */

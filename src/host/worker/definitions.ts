@@ -10,6 +10,7 @@ import type { OwnContext } from "../../../sdk/workflow/instance.js";
 import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
 import { workflow } from "../../../sdk/workflow/workflow.js";
 import { hostReadBytesMax } from "../../../sdk/values/coding.js";
+import { queuesFor } from "./activities.js";
 import { Execution, type Surroundings } from "./execution.js";
 import { askForFields } from "./fields.js";
 import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
@@ -17,7 +18,8 @@ import { targetOf, type HostedWorkflow } from "./starts.js";
 
 /** @throws SlctError, RangeError or TypeError for a wrong declaration */
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyDefinition[] {
-  const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
+  if (hello.Activities) return queuesFor(hello.Activities, surroundings);
+  const { Workflows = [], Batches = [], Debounces = [], Schedules = [] } = hello;
   const own: HostedWorkflow[] = [];
   const fieldsOf = (input: Json, fields: readonly string[]) => askForFields(surroundings.link, input, fields);
   const common = {

@@ -80,9 +80,9 @@ export class Execution implements RemoteCode {
     this.#dialogue = new Dialogue(link, surroundings.numbersFor(this));
     this.#commands = new Commands(p, this.#branches, {
       emit: (event, branch) => this.#emit(event, branch),
-      attempt: (names, step) => {
-        const { place } = this.#branches.operation(names.op) ?? {};
-        return attempts.run({ run, number: this.#dialogue.number, place, ...names }, step);
+      attempt: ({ op, ...more }, step) => {
+        const { place } = this.#branches.operation(op) ?? {};
+        return attempts.run({ run, subject: { Run: this.#dialogue.number, Op: op }, place, ...more }, step);
       },
       pause: (error, place) => this.#pause(error, place),
     });

@@ -4,7 +4,6 @@
  * It has the sessions, and divides its memory among them. src/host/ serves it over HTTP.
  */
 import { randomHex } from "../../../sdk/client/request.js";
-import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
 import type { Caller, Connect } from "./connect.js";
 import type { Outlet } from "./link.js";
@@ -64,7 +63,7 @@ export class Host {
     let isOpen = false;
     try {
       const hello = readHello(body);
-      if (!hello.Check) this.#endEarlier(caller);
+      if (!hello.Check) this.#endEarlier(caller, hello.Activities ? "activities" : "workflows");
       if (this.#sessions.size >= sessionsMax) throw full(sessionsMax);
       const onEnd = (end: End) => {
         this.#sessions.delete(id);
@@ -99,9 +98,9 @@ export class Host {
     this.#sessions.get(id)?.end(end);
   }
 
-  /** The workflows of a session, for a test that runs them in its own cluster. @throws SlctError `not_found` */
-  definitionsOf(id: string, token: string | undefined): readonly AnyDefinition[] {
-    return this.#sessionOf(id, token).definitions;
+  /** For the server of tests. */
+  get sessions(): readonly Session[] {
+    return [...this.#sessions.values()];
   }
 
   #sessionOf(id: string, token: string | undefined): Session {
@@ -111,9 +110,9 @@ export class Host {
   }
 
   /** The worker has given that session up, although its connection may not be closed yet. */
-  #endEarlier({ worker, token }: Caller): void {
+  #endEarlier({ worker, token }: Caller, kind: Session["kind"]): void {
     for (const session of this.#sessions.values())
-      if (session.caller.worker === worker && session.caller.token === token && !session.isCheck)
+      if (session.caller.worker === worker && session.caller.token === token && session.kind === kind)
         session.end({ code: "exists", reason: "A worker with the same name has opened a new session." });
   }
 

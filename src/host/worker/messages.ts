@@ -19,7 +19,9 @@ export interface WireError extends ErrorOut {
 // ---- the first request
 
 export interface Hello {
-  readonly Workflows: readonly DeclaredWorkflow[];
+  /** A session has either workflows or activities. */
+  readonly Workflows?: readonly DeclaredWorkflow[];
+  readonly Activities?: readonly DeclaredActivity[];
   readonly Schedules?: readonly (Started<ScheduleOptions> & { readonly Input?: Json })[];
   readonly Batches?: readonly Started<BatchOptions>[];
   readonly Debounces?: readonly Started<DebounceOptions>[];
@@ -34,6 +36,11 @@ export interface Hello {
   readonly Resumed?: boolean;
   readonly Attempts?: readonly string[];
   readonly Check?: { readonly Types?: string[]; readonly Ignore?: string[]; readonly Samples?: number };
+}
+
+export interface DeclaredActivity {
+  readonly Queue: string;
+  readonly Name: string;
 }
 
 export interface DeclaredWorkflow {
@@ -75,12 +82,13 @@ export type WorkerMessage =
   | { readonly Is: "turns"; readonly N: number; readonly Turns: readonly (readonly Command[])[] }
   | AttemptMessage
   | { readonly Is: "fields"; readonly N: number; readonly Value?: Json }
+  | { readonly Is: "input"; readonly N: number; readonly Problem?: string }
   | { readonly Is: "evict"; readonly Run: number }
   | { readonly Is: "stop"; readonly Grace?: number };
 
 export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
   | Ended
-  | { readonly Is: "heartbeat"; readonly Queued?: boolean }
+  | { readonly Is: "heartbeat"; readonly Queued?: boolean; readonly Begun?: boolean }
   | { readonly Is: "returned" }
   | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean; readonly WithResult?: boolean }
 );
@@ -89,7 +97,7 @@ export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
 export interface Refused {
   readonly Is: "refused";
   readonly N: number;
-  readonly kind: AttemptMessage["Is"] | "fields";
+  readonly kind: AttemptMessage["Is"] | "fields" | "input";
   readonly problem: string;
 }
 
@@ -198,6 +206,7 @@ export type HostMessage =
   | Report
   | ({ readonly Is: "attempt"; readonly N: number } & AttemptOrder)
   | { readonly Is: "fields"; readonly N: number; readonly Value: Json; readonly Fields: readonly string[] }
+  | { readonly Is: "input"; readonly N: number; readonly ID: string; readonly Value: Json; readonly Timeout?: number }
   | { readonly Is: "abort" | "stored" | "saved"; readonly N: number }
   | { readonly Is: "forget"; readonly Run: number }
   | { readonly Is: "log"; readonly Level: Level; readonly Text: string }
@@ -224,12 +233,24 @@ export type Report =
     };
 
 export interface AttemptOrder {
-  readonly Run: number;
-  readonly Op: string;
+  /** The attempt of a step has `Run` and `Op`, and that of an activity has `Task`. */
+  readonly Run?: number;
+  readonly Op?: string;
+  readonly Task?: TaskOrder;
+  readonly AwaitsBegin?: true;
   readonly ID: string;
   readonly Attempt: number;
   readonly Key: string;
   readonly LastDetails: Json | undefined;
+}
+
+export interface TaskOrder {
+  readonly ID: string;
+  readonly Queue: string;
+  readonly Activity: string;
+  readonly Input: Json;
+  readonly Headers: RunHeaders;
+  readonly Never: readonly string[] | undefined;
 }
 
 /** An event for the code of a workflow. events.ts adds `At` and `Epoch` to it. */

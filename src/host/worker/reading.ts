@@ -35,6 +35,8 @@ export function readHello(body: string): Hello {
   if (problem?.startsWith("Epochs"))
     throw wrong(`in the first request, ${problem}. Upgrade the SDK of the worker, or see docs/api/sessions.md`);
   if (problem !== undefined) throw wrong(`in the first request, ${problem}`);
+  const { Workflows, Activities } = given as Hello;
+  if (!Workflows === !Activities) throw wrong("the first request must have either Workflows or Activities");
   return given as Hello;
 }
 

@@ -37,7 +37,7 @@ export async function declareSchedules(
   return dropped.length > 0;
 }
 
-function newestVersions({ Workflows }: Hello): Versions {
+function newestVersions({ Workflows = [] }: Hello): Versions {
   const newest = new Map<string, string>();
   for (const { Name, Version } of Workflows)
     if (!isOlder(Version, newest.get(Name) ?? Version)) newest.set(Name, Version);

@@ -10,6 +10,7 @@ type Fields = Readonly<Record<string, SchemaObject>>;
 export const protocolVersion = 1;
 /** Workflows, schedules and windows of one session, each. A worker has one poll for each name. */
 const declaredMax = 500;
+const activitiesMax = 10_000;
 const concurrencyMax = 10_000;
 const leaseMs = { minimum: 1000, maximum: 3_600_000 };
 /**
@@ -135,10 +136,11 @@ export const command = { ...union("Do", commands), properties: { Place: name } }
 const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   turns: object({ N: count, Turns: listOf(listOf(command), { minItems: 1 }) }),
   ended: object({ N: count }, { Notes: record, Writes: text, Error: error, Final: flag, RetryAfter: ms }),
-  heartbeat: object({ N: count }, { Queued: flag }),
+  heartbeat: object({ N: count }, { Queued: flag, Begun: flag }),
   returned: object({ N: count }),
   publish: object({ N: count, Stream: text }, { Confirm: flag, WithResult: flag }),
   fields: object({ N: count }),
+  input: object({ N: count }, { Problem: text }),
   evict: object({ Run: count }),
   stop: object({}, { Grace: ms }),
 };
@@ -169,8 +171,10 @@ const starters = listOf(object({ Name: name, Workflow: name, Options: record }, 
   maxItems: declaredMax,
 });
 export const hello = object(
-  { Workflows: listOf(workflow, { maxItems: declaredMax }), Epochs: { const: true } },
+  { Epochs: { const: true } },
   {
+    Workflows: listOf(workflow, { maxItems: declaredMax }),
+    Activities: listOf(object({ Queue: name, Name: name }), { minItems: 1, maxItems: activitiesMax }),
     Protocol: { const: protocolVersion },
     Schedules: starters,
     Batches: starters,

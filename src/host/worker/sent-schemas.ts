@@ -4,7 +4,7 @@
  * The compiler keeps their fields equal to those of the types in messages.ts.
  */
 import type { SchemaObject } from "ajv";
-import type { WorkerAnswer, HostMessage, RunStart } from "./messages.js";
+import type { WorkerAnswer, HostMessage, RunStart, TaskOrder } from "./messages.js";
 import { count, error, flag, listOf, ms, name, object, oneOf, record, text, texts, union } from "./schemas.js";
 
 type FieldsOf<T> = Record<Exclude<keyof T, "Is">, SchemaObject>;
@@ -68,6 +68,10 @@ export const events = {
 export const event = { anyOf: Object.values(events) };
 
 type Of<Is extends Kind> = Extract<HostMessage, { Is: Is }>;
+const task = objectOf<TaskOrder>(
+  { ID: text, Queue: name, Activity: name, Input: anything, Headers: record, Never: listOf(text) },
+  "Never",
+);
 const question = object({ N: number });
 
 const messages: Record<Kind | "turns", SchemaObject> = {
@@ -77,9 +81,20 @@ const messages: Record<Kind | "turns", SchemaObject> = {
     { Moved: text },
   ),
   attempt: objectOf<Of<"attempt">>(
-    { N: number, Run: number, Op: name, ID: text, Attempt: number, Key: text, LastDetails: anything },
-    "LastDetails",
+    {
+      N: number,
+      Run: number,
+      Op: name,
+      Task: task,
+      ID: text,
+      Attempt: number,
+      Key: text,
+      LastDetails: anything,
+      AwaitsBegin: yes,
+    },
+    ...(["Run", "Op", "Task", "LastDetails", "AwaitsBegin"] as const),
   ),
+  input: objectOf<Of<"input">>({ N: number, ID: text, Value: anything, Timeout: ms }, "Timeout"),
   fields: objectOf<Of<"fields">>({ N: number, Value: anything, Fields: listOf(name) }),
   abort: question,
   stored: question,

@@ -5,7 +5,7 @@ import { present } from "../../../protocol/frozen/present.js";
 import { restoreOf } from "../../../sdk/client/access.js";
 import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { Level } from "../../../sdk/workflow/log.js";
-import { isSlctError, type SlctError } from "../../../sdk/values/errors.js";
+import { isSlctError, SlctError } from "../../../sdk/values/errors.js";
 import { assemble, type WorkerParts } from "../../../sdk/worker/assemble.js";
 import type { Logger } from "../../../sdk/worker/logger.js";
 import { settingsOf } from "../../../sdk/worker/options.js";
@@ -48,7 +48,7 @@ export async function prepare(options: ServingOptions): Promise<() => Serving> {
   const limits = { signal, timeoutMs: openingMsMax };
   const { names } = new Registry(options.workflows);
   const leases = await leasesOf(client, { worker, names }, limits);
-  const needsScheduler = await declareSchedules(client, options, limits);
+  const needsScheduler = !options.hello.Activities && (await declareSchedules(client, options, limits));
   const workflows = needsScheduler ? withScheduler(options.workflows) : options.workflows;
   return () => new Serving({ ...options, workflows }, leases);
 }
@@ -63,7 +63,7 @@ export class Serving {
   constructor(options: ServingOptions, leases: readonly Lease[]) {
     const { client, clock, newsAfter, watch, worker, hello, workflows, signal, log, onEnd } = options;
     const { Concurrency: concurrency, Cached: cached, Lease: lease, Attempts = [] } = hello;
-    const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
+    const given = { workflows, guard: "off", logger: loggerOf(log, hello) } as const;
     const own = { ...given, ...present({ clock, newsAfter, concurrency, cached, lease }) };
     const settings = settingsOf(own);
     const inheritance = (this.#inheritance = new Inheritance(worker, Attempts, restoreOf(client)));
@@ -78,7 +78,17 @@ export class Serving {
     const whileAlive = (send: SessionRequests): SessionRequests =>
       mayHaveHeartbeats ? leasingWhileAlive(send, options.link, (id) => this.#parts.driver.holds(id)) : send;
     this.#strays = new Strays({ willSearch: hello.Resumed === true });
-    const around = (send: SessionRequests) => this.#strays.around(whileAlive(send));
+    const restore = restoreOf(client);
+    // The backup may lack the limits of the activities, which the worker stores before it opens a session.
+    const untilRestored =
+      (send: SessionRequests): SessionRequests =>
+      async (call, given) => {
+        const response = await send(call, given);
+        if (restoreOf(client) !== restore) onEnd(new SlctError("unreachable", "The cluster was restored."));
+        return response;
+      };
+    const around = (send: SessionRequests) =>
+      this.#strays.around(whileAlive(hello.Activities ? untilRestored(send) : send));
     const identify = () => ({ worker, hasOwnName: true });
     this.#options = options;
     this.#leaseMs = settings.leaseMs;
@@ -106,6 +116,10 @@ export class Serving {
     this.#parts.driver.step({ kind: "stop", graceMs });
   }
 
+  occupy(slots: number): void {
+    this.#parts.driver.step({ kind: "occupied", slots });
+  }
+
   evict(id: string): void {
     this.#parts.runtime.evict(id);
   }
@@ -131,9 +145,11 @@ export class Serving {
   }
 }
 
-function loggerOf(log: ServingOptions["log"]): Logger {
+function loggerOf(log: ServingOptions["log"], { Activities }: Hello): Logger {
   const at = (level: Level) => (text: unknown, fields: unknown) => {
-    const { stack } = (fields ?? {}) as { readonly stack?: string };
+    const { stack, attempt, code } = (fields ?? {}) as Partial<Record<"stack" | "attempt" | "code", string>>;
+    // The worker logs the errors of its activities itself.
+    if (Activities && level === "warn" && attempt !== undefined && code !== "timeout") return;
     log(level, stack === undefined ? String(text) : `${String(text)}\n  ${stack}`);
   };
   return { debug: () => undefined, info: at("info"), warn: at("warn"), error: at("error") };

@@ -8,14 +8,14 @@ import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
 import { check } from "../../../sdk/worker/check/check.js";
 import { Attempts } from "./attempts.js";
-import type { Caller, Connection } from "./connect.js";
+import type { Caller, Connect, Connection } from "./connect.js";
 import { definitionsOf } from "./definitions.js";
 import type { Numbers } from "./dialogue.js";
 import type { Execution, Surroundings } from "./execution.js";
 import { Journals } from "./journals.js";
 import { Link, type Outlet } from "./link.js";
 import type { Hello, Refused, WorkerMessage } from "./messages.js";
-import { prepare, type Serving } from "./serving.js";
+import { prepare, type Serving, type ServingOptions } from "./serving.js";
 
 export interface End {
   readonly code: string;
@@ -70,8 +70,10 @@ export class Session implements Surroundings {
     return this.#weight + this.attempts.weight + this.link.unsentLength;
   }
 
-  get isCheck(): boolean {
-    return this.#options.hello.Check !== undefined;
+  get kind(): "check" | "workflows" | "activities" {
+    const { Check, Activities } = this.#options.hello;
+    if (Check) return "check";
+    return Activities ? "activities" : "workflows";
   }
 
   get executions(): number {
@@ -90,6 +92,12 @@ export class Session implements Surroundings {
       this.link.begin({ Is: "session", Session, BytesMax, ...(hello.Reports && { Reports: true }) });
       if (!signal.aborted) work();
     };
+  }
+
+  /** Serves a further cluster too, until `signal` aborts. A test needs that for each play of an exploration. */
+  async serveAlso(connect: Connect, signal: AbortSignal): Promise<void> {
+    const own = this.#servingOptions(connect(this.caller, this.#options.hello.Namespace));
+    (await prepare({ ...own, signal: AbortSignal.any([signal, own.signal]), onEnd: () => undefined }))();
   }
 
   /** @throws SlctError `bad_request` */
@@ -134,8 +142,8 @@ export class Session implements Surroundings {
     if (change > 0) this.#options.onGrowth();
   }
 
-  async #prepareServing(connection: Connection): Promise<() => void> {
-    const begin = await prepare({
+  #servingOptions(connection: Connection): ServingOptions {
+    return {
       ...connection,
       worker: this.caller.worker,
       hello: this.#options.hello,
@@ -145,9 +153,14 @@ export class Session implements Surroundings {
       log: (Level, Text) => this.link.send({ Is: "log", Level, Text }),
       report: (report) => this.link.send(report),
       onEnd: (refusal) => this.end(refusal ? endOf(refusal) : stopped),
-    });
+    };
+  }
+
+  async #prepareServing(connection: Connection): Promise<() => void> {
+    const begin = await prepare(this.#servingOptions(connection));
     return () => {
-      this.#serving = begin();
+      const serving = (this.#serving = begin());
+      this.attempts.onOverdue = (count) => serving.occupy(count);
     };
   }
 

@@ -5,6 +5,7 @@
  */
 import { SlctError } from "../../../protocol/errors.js";
 import { present } from "../../../protocol/frozen/present.js";
+import type { Connect } from "../../host/worker/connect.js";
 import type { Host } from "../../host/worker/host.js";
 import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { Instance, OwnContext } from "../../../sdk/workflow/instance.js";
@@ -23,6 +24,7 @@ interface Stage {
   readonly host: Host;
   readonly gateway: Gateway;
   readonly largeValues: boolean;
+  readonly connectTo: (cluster: TestCluster) => Connect;
   readonly definitionsOf: (worker: string) => readonly AnyDefinition[];
 }
 
@@ -79,7 +81,7 @@ export class Exploration {
   }
 
   async #play(cluster: TestCluster): Promise<void> {
-    const { host, gateway } = this.#stage;
+    const { host, gateway, connectTo } = this.#stage;
     const Play = ++this.#plays;
     // The steps of a dead worker continue in the program, and must not reach into the next test execution.
     cluster.guests.add({
@@ -88,11 +90,16 @@ export class Exploration {
       },
     });
     gateway.turnTo((this.#cluster = cluster));
+    // The workers of activities do not die.
+    const play = new AbortController();
+    for (const session of host.sessions)
+      if (session.kind === "activities") await session.serveAlso(connectTo(cluster), play.signal);
     const verdict = await new Promise<Verdict>((resolve) => {
       this.#judge = resolve;
       this.#tell({ Play });
     });
     await cluster.untilQuiescent();
+    play.abort();
     gateway.turnTo();
     for (const { remote } of this.#instances) remote?.closed();
     this.#instances.clear();

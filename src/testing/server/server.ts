@@ -32,7 +32,6 @@ export class TestServer {
   readonly #server: Server;
   readonly #children = new Set<TestServer>();
   /** The last session of each worker. */
-  readonly #sessions = new Map<string, { readonly id: string; readonly token: string | undefined }>();
   readonly #largeValues: boolean;
   #exploration: Exploration | undefined;
   #waitedAtMs = 0;
@@ -42,7 +41,7 @@ export class TestServer {
     this.#cluster = createTestCluster({ seed: options.Seed ?? 1, largeValues: this.#largeValues, isRemote: true });
     this.#gateway = new Gateway(this.#cluster);
     this.#host = new Host({ id: "test", connect: connectTo(this.#cluster), ...hostLimits });
-    const sessions = new Sessions(this.#namingHost(), defaultLimits);
+    const sessions = new Sessions(this.#hostOfLiving(), defaultLimits);
     this.#server = createHostServer({ sessions, limits: defaultLimits, logger, routes: this.#routes() });
   }
 
@@ -55,7 +54,7 @@ export class TestServer {
   /** Closes this cluster, and all clusters that were made through it. */
   async close(): Promise<void> {
     this.#exploration?.abandon();
-    for (const worker of this.#sessions.keys()) this.#kill(worker);
+    for (const { caller } of this.#host.sessions) this.#kill(caller.worker);
     this.#server.close().closeAllConnections();
     await Promise.all([this.#cluster, ...this.#children].map((one) => one.close()));
   }
@@ -109,31 +108,34 @@ export class TestServer {
   }
 
   #kill(worker: string): void {
-    const session = this.#sessions.get(worker);
-    if (session) this.#host.close(session.id);
-    this.#sessions.delete(worker);
+    for (const session of this.#host.sessions)
+      if (session.caller.worker === worker) session.end({ code: "closed", reason: "The test has killed the worker." });
     this.#gateway.kill(worker);
   }
 
   #explore(body: Bodies["explore"]): Promise<object> {
     if (this.#exploration?.isOver === false) throw new SlctError("busy", "This cluster is in an exploration.");
     const definitionsOf = (worker: string) => {
-      const session = this.#sessions.get(worker);
+      const session = this.#host.sessions.find((one) => one.caller.worker === worker && one.kind === "workflows");
       if (session === undefined) throw new SlctError("not_found", `The worker ${worker} has no session here.`);
-      return this.#host.definitionsOf(session.id, session.token);
+      return session.definitions;
     };
-    const stage = { definitionsOf, host: this.#host, gateway: this.#gateway, largeValues: this.#largeValues };
+    const stage = {
+      definitionsOf,
+      connectTo,
+      host: this.#host,
+      gateway: this.#gateway,
+      largeValues: this.#largeValues,
+    };
     this.#exploration = new Exploration(body, stage);
     return this.#exploration.first;
   }
 
-  #namingHost(): SessionHost {
+  #hostOfLiving(): SessionHost {
     const host = directHost(this.#host);
     const open: SessionHost["open"] = async (opener, body, outlet) => {
       this.#gateway.checkAlive(opener.worker);
-      const id = await host.open(opener, body, outlet);
-      this.#sessions.set(opener.worker, { id, token: opener.token });
-      return id;
+      return host.open(opener, body, outlet);
     };
     return { ...host, open };
   }
