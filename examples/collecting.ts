@@ -1,5 +1,6 @@
 /**
- * Debounce and batches: "after 1 s without a change", "3 items, or after 2 s". And a session that its first signal starts.
+ * Debounce and batches: "after 1 s without a change", "3 items, or after 2 s". And a session that its first signal starts,
+ * and a payout that collects the approvals of two people.
  */
 import { batch, debounce, typed, workflow, type Client } from "slct/sdk";
 
@@ -27,7 +28,16 @@ export const cart = workflow("cart", { version: 1, signals: { item: typed<string
   }
 });
 
-export const workflows = [edits, index, rows, insert, comments, digest, cart];
+export const payout = workflow("payout", { version: 1, signals: { approve: typed<null>() } }, async (p) => {
+  const approvers = new Set<string>();
+  while (approvers.size < 2) {
+    const { by } = await p.select({ approve: p.inbox("approve") });
+    if (by !== null) approvers.add(by);
+  }
+  return [...approvers];
+});
+
+export const workflows = [edits, index, rows, insert, comments, digest, cart, payout];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   for (const text of ["a", "ab", "abc"]) await edits.add(client, "doc-17", { doc: "doc-17", text });

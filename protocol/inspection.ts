@@ -249,6 +249,8 @@ export interface TokenOut {
   readonly Write: readonly string[];
   /** Prefixes of the right `start`, if the token has it. */
   readonly Start?: readonly string[];
+  /** Prefixes of the right `signal`, if the token has it. */
+  readonly Signal?: readonly string[];
   readonly Metrics: boolean;
   readonly Admin: boolean;
 }

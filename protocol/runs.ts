@@ -241,10 +241,10 @@ export interface RecordOut {
   readonly Case?: number;
   /** The run that was started or awaited, or that a message was sent to. */
   readonly Child?: string;
-  /** The run or the token that has sent a message or a value. Writers of the raw channel can forge that of a message. */
+  /** The run or the token that has sent a message or a value. For a message, a node has verified it only if `By` is there. */
   readonly From?: string;
   readonly SentAt?: number;
-  /** For a retry or a repair, the name of the token that has made it. Writers of the raw state can forge it. */
+  /** The token or the person that has sent a signal or a request, or has made a repair. Only a node writes it, but writers of the raw state can change a journal. */
   readonly By?: string;
   readonly Reason?: string;
   /** The step that a repair has settled, or to which it has sent the run back. */

@@ -30,6 +30,7 @@ export type { DefinitionOptions } from "./workflow/definition.js";
 export type { AnyDefinition, MigrationValues, Definition } from "./workflow/definition.js";
 export type {
   Asked,
+  Signalled,
   Awaitable,
   Awaiting,
   Child,

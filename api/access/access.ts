@@ -6,7 +6,7 @@ import type { IncomingMessage } from "node:http";
 import type { Node } from "../../cluster/node.js";
 import { beyond } from "./budget.js";
 import { GuardedNode } from "./guarded-node.js";
-import { checkRight } from "./rights.js";
+import { checkRight, type NarrowRight } from "./rights.js";
 import { unauthorized, type TokenList } from "./token-list.js";
 import type { Rights, Token } from "./tokens.js";
 
@@ -24,8 +24,8 @@ export interface Caller {
   readonly name: string;
   readonly rights: Rights;
   readonly node: Node;
-  /** A node that may also write the runs that the token may start (handlers/start-only.ts). */
-  readonly startingNode: Node;
+  /** Nodes that may also write the runs that the token may start, or signal. */
+  readonly widenedNodes: Readonly<Record<NarrowRight, Node>>;
   /** A node whose reads need only the right to read, even in a request that changes something. */
   readonly readingNode: Node;
 }
@@ -33,7 +33,7 @@ export interface Caller {
 interface Used {
   readonly reading: Node;
   readonly changing: Node;
-  readonly starting: Node;
+  readonly widenedNodes: Caller["widenedNodes"];
 }
 
 export class Access {
@@ -60,8 +60,8 @@ export class Access {
     const { name, rights } = token;
     if (right !== "heartbeat") this.#tokens.budgetOf(token).request(token);
     if (right === "admin" || right === "metrics") checkRight(token, right);
-    const { reading, changing, starting } = this.#use(token);
-    return { name, rights, node: changes ? changing : reading, startingNode: starting, readingNode: reading };
+    const { reading, changing, widenedNodes } = this.#use(token);
+    return { name, rights, node: changes ? changing : reading, widenedNodes, readingNode: reading };
   }
 
   /**
@@ -89,9 +89,10 @@ export class Access {
   #use(token: Token): Used {
     let used = this.#used.get(token);
     if (used === undefined) {
-      const nodeFor = (changes: boolean) => new GuardedNode(this.#node, this.#tokens, token.hash, changes);
-      const starting = new GuardedNode(this.#node, this.#tokens, token.hash, true, true);
-      used = { reading: nodeFor(false), changing: nodeFor(true), starting };
+      const nodeFor = (changes: boolean, right?: NarrowRight) =>
+        new GuardedNode(this.#node, this.#tokens, token.hash, changes, right);
+      const widenedNodes = { start: nodeFor(true, "start"), signal: nodeFor(true, "signal") };
+      used = { reading: nodeFor(false), changing: nodeFor(true), widenedNodes };
       this.#used.set(token, used);
     }
     return used;

@@ -15,7 +15,7 @@ import { admit, needsAdmission, withoutRoom, type Admission } from "./token-chec
 import { Ending } from "../ending.js";
 import { beyond } from "./budget.js";
 import { readAs } from "./definitions.js";
-import { asStarter, checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";
+import { checkCommand, checkRead, checkRight, signCallbacks, visibleTo, widened, type NarrowRight } from "./rights.js";
 import type { TokenList } from "./token-list.js";
 import type { Token } from "./tokens.js";
 import { visibleOutcome, withVisibleOwners } from "./visible.js";
@@ -32,7 +32,7 @@ export class GuardedNode implements Node {
   readonly #tokens: TokenList;
   readonly #hash: string;
   readonly #changes: boolean;
-  readonly #starts: boolean;
+  readonly #widenedBy: NarrowRight | undefined;
   /**
    * The checks of the latest command. Later commands wait for them, so that the commands of a batch keep their order.
    */
@@ -41,14 +41,14 @@ export class GuardedNode implements Node {
   /**
    * @param hash the hash of the token
    * @param changes whether the requests change what they read, and so need the right to write it
-   * @param starts whether the token may also write the runs that it may start
+   * @param widenedBy the token may also write the runs of this right
    */
-  constructor(node: Node, tokens: TokenList, hash: string, changes: boolean, starts = false) {
+  constructor(node: Node, tokens: TokenList, hash: string, changes: boolean, widenedBy?: NarrowRight) {
     this.#node = node;
     this.#tokens = tokens;
     this.#hash = hash;
     this.#changes = changes;
-    this.#starts = starts;
+    this.#widenedBy = widenedBy;
   }
 
   get id(): string {
@@ -208,7 +208,7 @@ export class GuardedNode implements Node {
   /** @throws HttpRefusal 401 */
   get #token(): Token {
     const token = this.#tokens.withHash(this.#hash);
-    return this.#starts ? asStarter(token) : token;
+    return this.#widenedBy ? widened(token, this.#widenedBy) : token;
   }
 
   async #read<T>(names: readonly string[], read: () => Promise<T>): Promise<T> {

@@ -6,7 +6,7 @@ import { SlctError } from "../../protocol/errors.js";
 import { selectsOf, type Command, type SpawnSpec } from "../../select/command.js";
 import type { Callback, SelectSpec } from "../../select/types.js";
 import { isTakeOfRun } from "./definitions.js";
-import type { Token } from "./tokens.js";
+import type { Rights, Token } from "./tokens.js";
 
 /**
  * @param changes the request changes what it reads
@@ -37,7 +37,7 @@ export function checkRight({ name, rights }: Token, right: "admin" | "metrics"):
 
 /**
  * Checks the right to a large value, which has a namespace and no name. A right to any name in that namespace is
- * enough. The right `start` counts as a right to write, because a start may upload its input.
+ * enough. The rights `start` and `signal` count as rights to write, because they may upload their values.
  * @param namespace without its colon. Empty: a right to any name at all is enough
  * @throws SlctError `forbidden`
  */
@@ -47,7 +47,8 @@ export function checkWithin(
   namespace: string,
 ): void {
   const space = namespace === "" ? "" : `${namespace}:`;
-  const prefixes = right === "read" ? visibleTo({ rights }) : [...rights.write, ...(rights.start ?? [])];
+  const prefixes =
+    right === "read" ? visibleTo({ rights }) : [...rights.write, ...(rights.start ?? []), ...(rights.signal ?? [])];
   if (rights.admin || prefixes.some((prefix) => prefix.startsWith(space) || space.startsWith(prefix))) return;
   const where = namespace === "" ? "" : ` in the namespace ${namespace}`;
   throw new SlctError(
@@ -61,19 +62,27 @@ export function sessionRefusal(name: string): SlctError {
   return new SlctError("forbidden", `The token ${name} may not open a session: it has no right read or write.`);
 }
 
-/** The token as one that may write the runs that it may start. Only handlers/start-only.ts may act with it. */
-export function asStarter(token: Token): Token {
-  let starter = starters.get(token);
-  if (starter === undefined) {
-    const { rights } = token;
-    starter = { ...token, rights: { ...rights, write: [...rights.write, ...(rights.start ?? [])] } };
-    starters.set(token, starter);
-  }
-  return starter;
+/** The rights that allow one kind of change, and only through its route for runs. */
+export type NarrowRight = "start" | "signal";
+
+/** Whether only this narrow right lets the token change the run. */
+export function hasOnly(right: NarrowRight, rights: Rights | undefined, id: string): boolean {
+  const covers = (prefix: string) => id.startsWith(prefix);
+  return rights !== undefined && !rights.admin && rights[right]?.some(covers) === true && !rights.write.some(covers);
+}
+
+/** The token as one that may write the runs of its narrow right. Only the handlers of that right may act with it. */
+export function widened(token: Token, right: NarrowRight): Token {
+  const { rights } = token;
+  const known = widenedTokens[right].get(token);
+  if (known) return known;
+  const wider = { ...token, rights: { ...rights, write: [...rights.write, ...(rights[right] ?? [])] } };
+  widenedTokens[right].set(token, wider);
+  return wider;
 }
 
 /** A token must stay the same object until its rights change, because guarded-node.ts compares tokens by identity. */
-const starters = new WeakMap<Token, Token>();
+const widenedTokens = { start: new WeakMap<Token, Token>(), signal: new WeakMap<Token, Token>() };
 
 /** The prefixes of the names that a response may show to the token. */
 export function visibleTo({ rights }: Pick<Token, "rights">): readonly string[] {

@@ -5,6 +5,7 @@
  * # name  rights                            sha256
  * shop    write order/ paid- read catalog/  9f86d081884c7d65…
  * web     start order/                      2c26b46b68ffc68f…
+ * desk    signal order/ read order/         fcde2b2edba56bf4…
  * grafana metrics                           60303ae22b998861…
  * ```
  */
@@ -18,6 +19,8 @@ export interface Rights {
   readonly write: readonly string[];
   /** The token can start runs with these prefixes, but neither read nor change them. Absent if there are none. */
   readonly start?: readonly string[];
+  /** The token can send signals and requests to runs with these prefixes. Absent if there are none. */
+  readonly signal?: readonly string[];
   readonly metrics: boolean;
   /** The right to everything: all names, the cluster, its members and backups. */
   readonly admin: boolean;
@@ -99,7 +102,10 @@ function hasLineEnd(words: readonly string[]): boolean {
     if (joined === undefined) return false;
     const [name = "", right = ""] = joined === "" ? words.slice(at + 1) : [joined, words[at + 1]];
     const isRight =
-      right === "start" || misspelt(right) !== undefined || limits.some((limit) => right.startsWith(`${limit}=`));
+      right === "start" ||
+      right === "signal" ||
+      misspelt(right) !== undefined ||
+      limits.some((limit) => right.startsWith(`${limit}=`));
     return memberIdPattern.test(name) && isRight;
   });
 }
@@ -108,12 +114,13 @@ export const limits = ["rate", "waits", "states"] as const;
 
 /**
  * `start` is a right only before `read` and `write`. Behind them it is a prefix, so that existing files keep their
- * meaning.
+ * meaning. `signal` is a prefix only as the last word.
  * @throws Error
  */
 export function parseRights(words: readonly string[], onSlip: OnSlip = () => undefined): Rights {
   const names = { read: [] as string[], write: [] as string[] };
   const start: string[] = [];
+  const signal: string[] = [];
   const flags = { metrics: false, admin: false };
   const numbers: { [Limit in (typeof limits)[number]]?: number } = {};
   let list: string[] | undefined;
@@ -125,10 +132,11 @@ export function parseRights(words: readonly string[], onSlip: OnSlip = () => und
     if (numbered !== undefined && Number(count) > 0) numbers[numbered] = Number(count);
     else if (isRemark) continue;
     else if (word === "read" || word === "write") list = names[word];
-    else if (word === "start" && list === undefined) list = start;
+    else if (word === "start" && (list === undefined || list === signal)) list = start;
+    else if (word === "signal" && (list === undefined || at < words.length - 1)) list = signal;
     else if (word === "metrics" || word === "admin") flags[word] = true;
     else if (list === undefined)
-      throw new Error(`"${word}" is no right: read, write, metrics, admin, rate=, waits=, states=, start`);
+      throw new Error(`"${word}" is no right: read, write, metrics, admin, rate=, waits=, states=, start, signal`);
     else {
       const slip = slipIn(word);
       if (slip !== undefined) onSlip(`"${word}" ${slip}${adviceFor(word)}`);
@@ -138,7 +146,7 @@ export function parseRights(words: readonly string[], onSlip: OnSlip = () => und
       if (!isRemark) list.push(word === "*" ? "" : readPrefix(word));
     }
   }
-  return { ...names, ...(start.length > 0 && { start }), ...flags, ...numbers };
+  return { ...names, ...(start.length > 0 && { start }), ...(signal.length > 0 && { signal }), ...flags, ...numbers };
 }
 
 const lateStartSlip = `"start" is a right only before read and write. If it is a prefix, write %73tart`;
@@ -162,7 +170,8 @@ function slipIn(word: string): string | undefined {
   if (/^(rate|wait|state)s?([=:][\w.,+-]*(\/s)?)$|^\w+=\d+$|^=/i.test(word) && !word.endsWith(":"))
     return "is no limit: these are rate=, waits= and states=, with a whole number above 0";
   if (misspelt(word) !== undefined) return `is not the right ${misspelt(word)}`;
-  if (/^-*(read|write|metrics|admin)=./i.test(word)) return "is no right: a space separates a right from its prefixes";
+  if (/^-*(read|write|signal|metrics|admin)=./i.test(word))
+    return "is no right: a space separates a right from its prefixes";
   if (lineEndPattern.test(word)) return "looks like a SHA-256: a line has one, at its end";
   if (/^slct_[\w-]{43}$/.test(word)) return "looks like a token: the file has only its SHA-256";
   if (/,|;$/.test(word)) return "is one prefix: only spaces separate prefixes";
@@ -171,7 +180,7 @@ function slipIn(word: string): string | undefined {
   return /[\p{Cf}\p{Cc}\ufffd]/u.test(word) ? "has an invisible or damaged character" : undefined;
 }
 
-const rightNames = ["read", "write", "metrics", "admin"] as const;
+const rightNames = ["read", "write", "signal", "metrics", "admin"] as const;
 
 /** The right that the word is, apart from capitals, the dashes of a flag, a final =, "only" or two letters that changed places. */
 function misspelt(word: string): string | undefined {
@@ -190,7 +199,7 @@ function readPrefix(word: string): string {
   }
 }
 
-export function writeRights({ start = [], read, write, metrics, admin, ...counts }: Rights): string {
+export function writeRights({ start = [], signal = [], read, write, metrics, admin, ...counts }: Rights): string {
   const list = (right: string, prefixes: readonly string[]) =>
     prefixes.length === 0 ? [] : [right, ...prefixes.map(writePrefix).map(withoutLateStart)];
   const numbers = limits.flatMap((name) => (counts[name] === undefined ? [] : [`${name}=${counts[name]}`]));
@@ -198,6 +207,7 @@ export function writeRights({ start = [], read, write, metrics, admin, ...counts
     ...(admin ? ["admin"] : []),
     ...(metrics ? ["metrics"] : []),
     ...numbers,
+    ...list("signal", signal),
     ...list("start", start),
     ...list("read", read),
     ...list("write", write),
@@ -227,8 +237,8 @@ export function hashOf(token: string): string {
 /** Equal for two lists if they give the same rights to the same tokens, in any order. */
 export function fingerprintOf(tokens: readonly Token[]): string {
   const lines = tokens.map(({ name, rights, hash }) => {
-    const { start = [], read, write } = rights;
-    const sorted = { ...rights, start: start.toSorted(), read: read.toSorted(), write: write.toSorted() };
+    const lists = Object.entries(rights).filter((entry): entry is [string, string[]] => Array.isArray(entry[1]));
+    const sorted = { ...rights, ...Object.fromEntries(lists.map(([right, list]) => [right, list.toSorted()])) };
     return `${name} ${writeRights(sorted)} ${hash}`;
   });
   return hashOf([...new Set(lines)].sort().join("\n")).slice(0, 16);

@@ -51,8 +51,15 @@ function typesOf(query: Query, prefix: string): string[] | undefined {
 export function getToken({ api, caller }: Exchange): Promise<Reply> {
   const all = { read: [], write: [""], metrics: true, admin: true };
   const { read, write, metrics, admin } = caller === undefined || caller.rights.admin ? all : caller.rights;
-  const Start = admin ? undefined : caller?.rights.start;
-  const rights = { Read: [...new Set([...read, ...write])], Write: write, Start, Metrics: metrics, Admin: admin };
+  const { start: Start, signal: Signal } = (admin ? undefined : caller?.rights) ?? {};
+  const rights = {
+    Read: [...new Set([...read, ...write])],
+    Write: write,
+    Start,
+    Signal,
+    Metrics: metrics,
+    Admin: admin,
+  };
   const headers = present({ "Slct-Cluster-Id": api.clusterId, "Slct-Retention-Ms": api.node.retentionMs?.toString() });
   return Promise.resolve(json(200, { Name: caller?.name ?? null, ...rights }, api.node.appliedIndex, headers));
 }

@@ -21,6 +21,7 @@ import {
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { largeBytesMin } from "../memory/unsent.js";
+import { checkSenders } from "../wire/senders.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
@@ -93,6 +94,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   const command = { kind: "select", ...mutation(requestId === undefined ? {} : { requestId }), ...select } as const;
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
+  checkSenders(command, exchange.caller?.name);
   await refusePlainValues(exchange, command);
   const endMs = api.node.nowMs() + waitMs;
   const committed =

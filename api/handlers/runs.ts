@@ -22,7 +22,8 @@ import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply }
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import { forkOf, storedSignalOf, repairOf, selectionOf, startOf, textOf, runValueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
-import { mayReadRun, startOnly, startsOnly } from "./start-only.js";
+import { checkSignalOnly, mayOnly, mayReadRun } from "./narrow-rights.js";
+import { startOnly } from "./start-only.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import type { RepairVerb } from "../../runs/format/repair.js";
 import { repair } from "../../runs/requests/repairs.js";
@@ -87,7 +88,7 @@ async function respondToChange(exchange: Exchange, service: NodeApi, done: Brief
 export const putRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const start = startOf(await bodyOf(exchange, "StartBody"));
-  const done = startsOnly(exchange)
+  const done = mayOnly("start", exchange)
     ? await startOnly(exchange, service, start, requestId)
     : await startRun(service, id, start, requestId);
   if (mayReadRun(exchange) || flagOf(exchange.query, "brief")) return respondToChange(exchange, service, done, 201);
@@ -98,7 +99,8 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const body = await neededBodyOf(exchange, "TellBody");
   const inbox = textOf(body.Inbox, "Inbox") ?? "";
-  const message = { inbox, storedSignal: storedSignalOf(body), from: exchange.caller?.name, requestId };
+  const message = { inbox, storedSignal: storedSignalOf(body), by: exchange.caller?.name, requestId };
+  checkSignalOnly(exchange, { starts: body.Start != null });
   if (body.Start == null) {
     if (body.IfEnded != null) refuse('IfEnded needs Start. For a run without an input, send "Start": {}.');
     await tell(service, id, Object.assign(message, { isForAnyState: body.Code != null, isAhead: body.Ahead === true }));
@@ -116,7 +118,15 @@ export const askRun: RunHandler = async (exchange, service) => {
   const body = await neededBodyOf(exchange, "AskBody");
   const name = textOf(body.Name, "Name") ?? "";
   const waitMs = filterOf(exchange.query, "wait") === undefined ? askWaitMs : waitMsOf(exchange);
-  const asking = { name, storedSignal: storedSignalOf(body), from: exchange.caller?.name, requestId, waitMs };
+  const asking = {
+    name,
+    storedSignal: storedSignalOf(body),
+    by: exchange.caller?.name,
+    requestId,
+    waitMs,
+    isBlind: !mayReadRun(exchange),
+  };
+  checkSignalOnly(exchange);
   if (body.Code != null) {
     // Clients repeat a request after the status of `timeout`, so an SDK is told without an error.
     const reply = await ask(service, id, asking).catch(unlessTaken);

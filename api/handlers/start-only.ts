@@ -14,22 +14,7 @@ import type { Start } from "../../runs/format/start.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { startRun } from "../../runs/requests/start.js";
 import { ignoring } from "../../runs/requests/states.js";
-import { visibleTo } from "../access/rights.js";
 import { idOf, type Exchange } from "../exchange.js";
-
-/** Whether the caller has only the right `start` to change the run of this request. */
-export function startsOnly(exchange: Exchange): boolean {
-  const rights = exchange.caller?.rights;
-  if (rights?.start === undefined || rights.admin) return false;
-  const covers = (prefix: string) => idOf(exchange).startsWith(prefix);
-  return rights.start.some(covers) && !rights.write.some(covers);
-}
-
-/** The exchange with a node that can make the start. */
-export function forStart(exchange: Exchange): Exchange {
-  const { api, caller } = exchange;
-  return caller && startsOnly(exchange) ? { ...exchange, api: { ...api, node: caller.startingNode } } : exchange;
-}
 
 /**
  * Starts the run as one from outside, whatever its `Code` says.
@@ -68,9 +53,4 @@ function beyondStart(id: string, { Callback, Labels = {}, Input, IfEnded, Code }
   if (Callback !== undefined) return "a Callback, whose receiver acts as the worker of the run";
   if (markLabel in Labels) return `the label ${markLabel}, which tells the cluster how a run has ended`;
   return isHistoryLink(Input) ? "an input that refers to the history of a chat" : undefined;
-}
-
-export function mayReadRun(exchange: Exchange): boolean {
-  const { caller } = exchange;
-  return caller === undefined || visibleTo(caller).some((prefix) => idOf(exchange).startsWith(prefix));
 }

@@ -17,7 +17,7 @@ import {
   tellRun,
   terminateRun,
 } from "../handlers/runs.js";
-import { forStart } from "../handlers/start-only.js";
+import { withRight } from "../handlers/narrow-rights.js";
 import { readStream } from "../handlers/streams.js";
 import { overReadStates, overStates, withStateApi } from "../runs/state-api.js";
 import type { BodyName } from "../contract.js";
@@ -26,7 +26,7 @@ import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } fr
 export const runRoutes: Rows = {
   "PUT /run/{id}": {
     right: "names",
-    handler: (exchange) => withStateApi(forStart(exchange), putRun),
+    handler: (exchange) => withStateApi(withRight("start", exchange), putRun),
     summary:
       "Start a run. The status is 200 if it exists with the same input. A token that may not read it gets only its ID.",
     parameters: [...runMutation, "brief"],
@@ -118,7 +118,7 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/tell": {
     right: "names",
-    handler: overStates(tellRun),
+    handler: (exchange) => withStateApi(withRight("signal", exchange), tellRun),
     summary: "Send a signal to a run. With Start, a run that does not exist is started with it.",
     parameters: runMutation,
     body: "TellBody",
@@ -126,7 +126,7 @@ export const runRoutes: Rows = {
     responses: { 200: "Told" },
     errors: [...bodyErrors, "not_found", "ended", "owed", "closed", "exists", "busy", "callback_blocked"],
     description: [
-      "The sender of the signal is the name of the token. Above 10,000 unread signals you get 400 `too_many`.",
+      "The right `signal` is enough, unless the body has `Start`. The node writes the name of the token as the verified sender. Above 10,000 unread signals you get 400 `too_many`.",
       "",
       "`Start` has the fields of a start, except `Activity`. `Created` says whether this request has started the run, even in the response to a retry.",
       "",
@@ -135,7 +135,7 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/ask": {
     right: "names",
-    handler: overStates(askRun),
+    handler: (exchange) => withStateApi(withRight("signal", exchange), askRun),
     summary: "Send a request to a run, and wait for its reply.",
     parameters: [...runMutation, "askWait"],
     body: "AskBody",

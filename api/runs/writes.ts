@@ -8,6 +8,7 @@ import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { giveWay, valueStoreOf, type Api, type Exchange } from "../exchange.js";
 import { ownEarlySignals } from "../handlers/early-signals.js";
 import { signalledBy, wakeForSignal } from "../handlers/sleeping-runs.js";
+import { checkSenders } from "../wire/senders.js";
 import { withLimitOfRule } from "./limit-rules.js";
 import { refusePlainValues } from "./plain-values.js";
 import { withRunTraits } from "./traits.js";
@@ -19,6 +20,7 @@ export async function prepared(exchange: Exchange, asked: Write): Promise<Write>
   if (asked.kind === "put") checkEvent(exchange, asked);
   refuseNewerFields(asked, exchange.api.node.clusterVersion);
   const command = withRunTraits(withLimitOfRule(asked));
+  checkSenders(command, exchange.caller?.name);
   await refusePlainValues(exchange, command);
   await giveWay(exchange);
   return command;

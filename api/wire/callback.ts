@@ -11,6 +11,7 @@ import type { Rules } from "../rules.js";
 import { readBody } from "./checks.js";
 import { putCommand } from "./commands.js";
 import { deliveryChunks } from "./responses.js";
+import { checkSenders } from "./senders.js";
 import { refuse } from "./values.js";
 
 /** The address of a callback is checked before each call, so it is not checked here. */
@@ -36,6 +37,7 @@ export function parseReturned({ id, lock, callback }: State, body: Buffer, rules
     refuse("The answer has no field of a state, such as Data or Selects.");
   if (!("Selects" in returned || "Lock" in returned)) checkEnd(body);
   const command = putCommand(returned, { id, given: lock ? { lock: lock.token } : {}, rules });
+  checkSenders(command, undefined);
   return returned.Callback === undefined && callback ? { ...command, callback } : command;
 }
 

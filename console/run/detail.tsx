@@ -91,7 +91,7 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
     Items: record.Items && itemsText(record.Items),
     Worker,
     Run: Child && <StateLink id={Child} />,
-    From: From === undefined ? sender && <Party who={sender} /> : senderLink(From),
+    From: From === undefined ? sender && <Party who={sender} /> : record.By === undefined && senderLink(From),
     Sent: SentAt && <Moment at={SentAt} />,
   };
   return <Facts of={facts} />;
@@ -103,9 +103,9 @@ function durationTitle(record: RecordOut): string {
   return isOpen(record) ? "So far" : "Took";
 }
 
-/** A sender is a run, whose ID has a slash, or the name of a token. */
+/** The ID of a run has a slash. A name that a node has verified stands in the row "By" instead. */
 function senderLink(from: string) {
-  return from.includes("/") ? <StateLink id={from} /> : from;
+  return from.includes("/") ? <StateLink id={from} /> : `${from} (not verified)`;
 }
 
 /** The value of a client has no sender. The history of the state knows it for the last changes. */

@@ -108,6 +108,8 @@ class Selected(Generic[Value]):
     list of cases, `index` is the position in that list, and otherwise None.
 
     After a receive in a workflow, `sender` is the ID of the run that has sent the value, or None for a client.
+    After a signal or a request, `by` is the name of the token or the person that has sent it, as the node has verified
+    it. It is None if no node has, as in a cluster without tokens, or if a workflow has sent it.
 
     For a type checker, `value` is None or the value of any of the cases. Narrow it with `is None`, `isinstance` or a
     pattern such as `case slct.Selected("pay", str(card))`. That type holds if `ok` is true, so test `error` first if a
@@ -120,17 +122,19 @@ class Selected(Generic[Value]):
     headers: Mapping[str, str] = field(default_factory=dict)
     index: int | None = None
     sender: str | None = None
+    by: str | None = None
     if not TYPE_CHECKING:
         # They are arguments but no fields, because programs unpack `astuple` of a client's select into three names.
         headers: InitVar[Mapping[str, str] | None] = None
         index: InitVar[int | None] = None
         sender: InitVar[str | None] = None
+        by: InitVar[str | None] = None
 
         def __post_init__(self, *arguments: Any) -> None:
             # A subclass that has the fields passes no arguments.
             if arguments:
-                headers, index, sender = arguments
-                vars(self).update(headers=headers or {}, index=index, sender=sender)
+                headers, index, sender, by = arguments
+                vars(self).update(headers=headers or {}, index=index, sender=sender, by=by)
 
     @property
     def error(self) -> Failure | None:
@@ -173,6 +177,7 @@ class SelectedInWorkflow(Selected):
     headers: Mapping[str, str] = field(default_factory=dict)
     index: int | None = field(default=None, metadata=SPARSE)
     sender: str | None = field(default=None, metadata=SPARSE)
+    by: str | None = field(default=None, metadata=SPARSE)
 
 
 @overload

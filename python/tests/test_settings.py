@@ -84,6 +84,30 @@ def test_a_worker_with_a_token_and_a_private_authority(guarded, caplog):
     assert guarded["token"] not in f"{caplog.text} {client} {run} {client._transport.settings}"
 
 
+def test_workflow_code_reads_the_verified_sender(guarded):
+    @slct.workflow(version=1)
+    async def audit(_: None) -> list[str | None]:
+        told = await slct.select(approve=slct.inbox("approve", None))
+        request = await slct.request("check", None)
+        request.reply(None)
+        slct.tell(slct.info().id, "approve")
+        own = await slct.select(approve=slct.inbox("approve", None))
+        return [told.by, request.by, own.by]
+
+    client = slct.Client(**guarded)
+    worker = slct.Worker(client, workflows=[audit])
+    thread = threading.Thread(target=worker.run)
+    thread.start()
+    try:
+        run = client.start(audit, None)
+        run.tell("approve")
+        run.ask("check", timeout=PATIENCE)
+        assert run.result(timeout=PATIENCE) == ["shop", "shop", None]
+    finally:
+        worker.stop()
+        thread.join()
+
+
 @pytest.mark.parametrize(
     ("wrong", "code"),
     [({"token": SECRET}, "unauthorized"), ({"namespace": "bank"}, "forbidden"), ({"verify": None}, "unreachable")],

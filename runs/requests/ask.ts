@@ -16,10 +16,12 @@ import type { StateApi } from "./service.js";
 import { apart, checkReadable, decode, encodeShared, endedForSender, loadRun, ignoring } from "./states.js";
 import { stamped, type Message } from "./tell.js";
 
-export interface Asking extends Pick<Message, "storedSignal" | "from" | "requestId"> {
+export interface Asking extends Pick<Message, "storedSignal" | "by" | "requestId"> {
   readonly name: string;
   /** The time that the run gets to take the request and to reply. */
   readonly waitMs: number;
+  /** The caller may not read the run, so no error says what the run does. */
+  readonly isBlind?: boolean;
 }
 
 /** The longest wait of one select. */
@@ -46,7 +48,7 @@ export async function ask(service: StateApi, id: string, asking: Asking): Promis
       Data: await encodeShared(service, question),
     };
     const first = await selectUntil(service, [...ends, send], endMs, longFingerprint(replies));
-    if (first === undefined) throw await notTaken(service, id, name);
+    if (first === undefined) throw await notTaken(service, id, asking);
     if (first.Error) throw service.error("closed", `${requestChannel(id, name)} is closed.`);
     if (first.Op === caseOps.recv) return replyOf(service, first, { id, name });
     if (first.At < Math.floor(createdAt))
@@ -117,7 +119,8 @@ async function wasTaken(service: StateApi, replies: string): Promise<boolean> {
   return (channel?.Owners ?? []).length > 0;
 }
 
-async function notTaken(service: StateApi, id: string, name: string): Promise<Error> {
+async function notTaken(service: StateApi, id: string, { name, isBlind }: Asking): Promise<Error> {
+  if (isBlind) return service.error("not_ready", notTakenText(id, name));
   const { state } = await loadRun(service, id);
   const cases = state.Selects.flatMap(({ Cases }) => Cases).filter(({ Op }) => Op === caseOps.recv);
   const names = cases.flatMap(({ Chan }) => requestNameIn(Chan) ?? []);

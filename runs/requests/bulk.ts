@@ -175,6 +175,6 @@ async function change(service: StateApi, action: Action, id: string, selection: 
   if (action === "cancel") return (await cancel(service, id, options)).Changed;
   if (action === "terminate") return terminate(service, id, options);
   invariant(signal !== undefined, "tell has a signal");
-  await tell(service, id, { ...signal, from: by, requestId });
+  await tell(service, id, { ...signal, by, requestId });
   return true;
 }

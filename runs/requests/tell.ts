@@ -14,8 +14,8 @@ import { encodeShared, endedForSender, noRun, ignoring } from "./states.js";
 export interface Message {
   readonly inbox: string;
   readonly storedSignal: StoredSignal;
-  /** The name of the sender's token. */
-  readonly from?: string | undefined;
+  /** The name of the sender's token. Only a node knows it. */
+  readonly by?: string | undefined;
   readonly requestId?: string | undefined;
   /** A state that is no run gets an inbox too. */
   readonly isForAnyState?: boolean;
@@ -79,8 +79,8 @@ async function isKept(service: StateApi, id: string, inbox: string): Promise<boo
 /** The signal with its sender, its ID and the current time. */
 export function stamped(
   service: StateApi,
-  { storedSignal, from, requestId }: Pick<Message, "storedSignal" | "from" | "requestId">,
+  { storedSignal, by, requestId }: Pick<Message, "storedSignal" | "by" | "requestId">,
 ): StoredSignal {
   const id = requestId === undefined ? undefined : { id: signalId(requestId) };
-  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...id, ...storedSignal };
+  return { ...(by !== undefined && { by }), t: Math.floor(service.nowMs()), ...id, ...storedSignal };
 }

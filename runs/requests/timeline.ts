@@ -72,7 +72,7 @@ async function unreadOf(service: StateApi, id: string): Promise<Unread[]> {
 }
 
 /** This matches the beginning of a stored signal whose JSON is cut off. */
-const head = /^(\{(?:"from":"(?:[^"\\]|\\.)*",)?(?:"t":\d+,)?(?:"id":"\w+",)?"value":)(.*)$/s;
+const head = /^(\{(?:"(?:by|from)":"(?:[^"\\]|\\.)*",)?(?:"t":\d+,)?(?:"id":"\w+",)?"value":)(.*)$/s;
 
 async function storedSignalIn(
   service: StateApi,

@@ -310,10 +310,11 @@ function receivedBy({ data, from, isClosed, error }: WaitEntry, kind: RecordOut[
   return { Output: isSettled ? valueOf(data as unknown as Stored) : data, From: from ?? undefined };
 }
 
-export function storedSignalOut({ value, from, t }: Partial<StoredSignal>): Partial<Draft> {
+export function storedSignalOut({ value, by, from, t }: Partial<StoredSignal>): Partial<Draft> {
   return {
     Output: value,
-    From: typeof from === "string" ? from : undefined,
+    From: [by, from].find((name) => typeof name === "string"),
+    By: typeof by === "string" ? by : undefined,
     SentAt: typeof t === "number" ? t : undefined,
   };
 }

@@ -78,6 +78,7 @@ const parallelCallsMax = 64;
  *   call, and the model learns why.
  * - Copy the ID of the request from the stream, the timeline or `slct run why`. It has a random part, and so has the
  *   ID of each call of an agent with approvals.
+ * - The chunk `tool-approval-response` has `by`, the verified sender of the decision. `chatHandler` leaves it out.
  * - A reset or a fork that keeps the decision repeats the approved call.
  * - A request uses no slot of `toolCallConcurrency`, and does not expire while another call of its answer executes.
  * - A deployment may change `approvalTimeout`, `toolApproval`, `toolCallConcurrency` and `stepsMax`. The new values

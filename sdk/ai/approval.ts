@@ -17,6 +17,8 @@ import { announce, hidden, shown } from "./ui.js";
 export interface Verdict {
   readonly approved: boolean;
   readonly reason?: string;
+  /** Who has decided, if a node has verified that. */
+  readonly by?: string;
 }
 
 const reasonLengthMax = 2000;
@@ -93,7 +95,7 @@ async function awaitVerdict(p: RunContext, id: string, { answer }: Asked, { plan
       ...(ms !== undefined && { late: p.after(`${ms}ms`) }),
     };
     const got = await p.select(cases, { choice: "order" });
-    if (got?.tag === "said") return verdictOf(got.value);
+    if (got?.tag === "said") return { ...verdictOf(got.value), ...(got.by !== null && { by: got.by }) };
     if (!slots.isInUse || answer.plan === undefined) return { approved: false, reason: "Nobody answered in time." };
     waitedMs += Math.max(ms ?? 0, extendedMsMin);
   }

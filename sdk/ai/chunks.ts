@@ -121,6 +121,9 @@ export class Chunks {
 
   #withOwnIds(chunk: UIMessageChunk): UIMessageChunk {
     if (chunk.type === "start") return { ...chunk, messageId: answerId(this.#turn.name) };
-    return "approvalId" in chunk ? { ...chunk, approvalId: chunk.approvalId + this.#turn.approvalSuffix } : chunk;
+    if (!("approvalId" in chunk)) return chunk;
+    // The user of a chat does not learn the names of tokens and staff.
+    const { by: _, ...shown } = chunk as typeof chunk & { readonly by?: string };
+    return { ...shown, approvalId: chunk.approvalId + this.#turn.approvalSuffix };
   }
 }

@@ -16,6 +16,7 @@ import {
   type Replace,
 } from "../../protocol/large-values.js";
 import { carriesMessages, requestNameIn } from "../../protocol/names.js";
+import { isEnvelope } from "../../runs/format/run.js";
 import { changedLengthMax } from "../../runs/format/spill.js";
 import { utf8Length } from "./bytes.js";
 import { codecNamed, decode, encode, type Codec, type Codecs } from "./codec.js";
@@ -29,6 +30,7 @@ import {
 } from "./encoded-values.js";
 import { SlctError } from "./errors.js";
 import type { Histories } from "./histories.js";
+import { isRecord } from "./options.js";
 import { Shelved, type ShelvedValues } from "./shelf.js";
 import { inlineValuesMax } from "./size.js";
 import { measure } from "./walk.js";
@@ -118,7 +120,10 @@ export async function readResults(coding: Coding, given: readonly ResultOut[]): 
   if (coding.codecs.length === 0 && !results.some(hasReference)) return results;
   const readResult = async (result: ResultOut) => {
     const Data = await readMessage(coding, result.Data);
-    return Data === undefined ? result : { ...result, Data };
+    if (Data === undefined) return result;
+    // No node can check what an envelope says about the sender.
+    const isUnchecked = isEnvelope(result.Data) && carriesMessages(result.Chan) && isRecord(Data) && "by" in Data;
+    return { ...result, Data: isUnchecked ? { ...Data, by: null } : Data };
   };
   return Promise.all(results.map(readResult));
 }

@@ -54,9 +54,21 @@ export interface Timer extends Case<Fired>, Awaitable<void> {}
 /** A take. It does nothing until it is awaited or selected. `await` gives its permit. */
 export interface Taking extends Case<Taken>, Awaitable<Place> {}
 
-/** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
-export interface Incoming<T>
-  extends Case<{ readonly ok: true; readonly value: T; readonly headers: RunHeaders }>, Awaitable<T> {}
+/** The next message of an inbox. `await` gives its value; a select also gives its sender. */
+export interface Incoming<T> extends Case<Signalled<T>>, Awaitable<T> {}
+
+/** A signal that the run has taken. */
+export interface Signalled<T> {
+  readonly ok: true;
+  readonly value: T;
+  /**
+   * The name of the token or the person that has sent it, as the node has verified it. Null if no node has: the cluster
+   * has no tokens, a workflow has sent it, or it was sent straight to the channel.
+   */
+  readonly by: string | null;
+  /** The headers of the sender, which can say anything. */
+  readonly headers: RunHeaders;
+}
 
 /**
  * A request that the run has taken. Only the first reply counts. It is stored together with what the code does next.
@@ -64,11 +76,7 @@ export interface Incoming<T>
  * The caller gets `unanswered` if the branch, scope or iteration that has taken the request ends without a reply. The
  * code after a branch or a scope can still reply before its next wait. To reply later, return the request from there.
  */
-export interface Asked<T, Answer> {
-  readonly ok: true;
-  readonly value: T;
-  /** The headers of the caller. */
-  readonly headers: RunHeaders;
+export interface Asked<T, Answer> extends Signalled<T> {
   readonly reply: (answer: Answer) => void;
   /** The caller gets a {@link Failure} with this message. Its default code is `refused`. */
   readonly refuse: (message: string, code?: string) => void;

@@ -7,11 +7,11 @@ import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
 import { delivery, endedError, topicName, type Topic } from "../values/topics.js";
-import { unreadSignalsMax, type StoredSignal, type RunHeaders, type Stored } from "../../runs/format/run.js";
+import { unreadSignalsMax, type StoredSignal, type Stored } from "../../runs/format/run.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { signalOf } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
-import type { RunContext } from "./context.js";
+import type { RunContext, Signalled } from "./context.js";
 import { unwatched } from "./body.js";
 import type { Instance } from "./instance.js";
 import { signalIdAt } from "./message-keys.js";
@@ -29,14 +29,14 @@ export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inb
       const topic = typeof given === "string" ? (signalOf(workflow, name) as Topic<never, T>) : given;
       noteInbox(run, inboxChannel(id, name), name);
       const read = (result: ResultOut) => {
-        const { stored, headers } = openStoredSignal(instance, name, result);
+        const { stored, ...sender } = openStoredSignal(instance, name, result);
         const value = outputOf(instance, topic, {
           op: result.Select,
           stored,
           read: (one) => instance.values.read(one),
         });
-        if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, headers }));
-        return { ok: true as const, value, headers };
+        if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, ...sender }));
+        return { ok: true as const, value, ...sender };
       };
       const one = { ...recv(inboxChannel(id, name)), read };
       return awaitable(scope, instance, topic === given ? one : screening(one), ({ value }) => value);
@@ -82,10 +82,10 @@ export function openStoredSignal(
   { run, values, settings: { id, interceptors } }: Instance,
   name: string,
   { Ok, Data }: ResultOut,
-): { readonly stored: Stored; readonly headers: RunHeaders } {
+): { readonly stored: Stored } & Pick<Signalled<unknown>, "by" | "headers"> {
   if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
-  const { headers = {}, ...stored } = (Data ?? {}) as unknown as StoredSignal;
+  const { headers = {}, by = null, ...stored } = (Data ?? {}) as unknown as StoredSignal;
   for (const one of run.isReplay ? [] : interceptors)
     unwatched(() => one.message?.({ id, name, input: values.read(stored), headers }, { headers: run.headers }));
-  return { stored, headers };
+  return { stored, by, headers };
 }

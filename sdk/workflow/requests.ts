@@ -36,7 +36,7 @@ export function request(scope: Scope, instance: Instance, name: string): Request
     throw new TypeError(`p.request: declare ${name} in the option requests of ${workflow.name}`);
 
   const read = (result: ResultOut): Asked<unknown, unknown> => {
-    const { stored, headers } = openStoredSignal(instance, name, result);
+    const { stored, ...sender } = openStoredSignal(instance, name, result);
     void checked(hasCaller, replyKeyIn(result.Data), { what: `the request ${name}` });
     const value = settled(
       outputOf(instance, input, { op: result.Select, stored, read: (one) => instance.values.read(one) }),
@@ -60,7 +60,7 @@ export function request(scope: Scope, instance: Instance, name: string): Request
     return {
       ok: true,
       value,
-      headers,
+      ...sender,
       reply: (given) => answerInTime(() => instance.values.stored(valueOf(given), `the answer to ${name}`)),
       refuse: (message, code) => answerInTime(() => rejection("refused", String(message), code)),
     };

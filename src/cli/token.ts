@@ -9,8 +9,12 @@ import { UsageError } from "./errors.js";
 export function newToken(name: string, given: Partial<Rights>): { readonly Token: string; readonly Line: string } {
   const rights = { read: [], write: [], metrics: false, admin: false, ...given };
   if (!memberIdPattern.test(name)) throw new UsageError(`a token has a name of letters, digits and -_., not "${name}"`);
-  if (!rights.metrics && !rights.admin && [...rights.read, ...rights.write, ...(rights.start ?? [])].length === 0)
-    throw new UsageError("a token needs a right", "Add --start, --read, --write, --metrics or --admin.");
+  if (
+    !rights.metrics &&
+    !rights.admin &&
+    [rights.read, rights.write, rights.start ?? [], rights.signal ?? []].flat().length === 0
+  )
+    throw new UsageError("a token needs a right", "Add --start, --signal, --read, --write, --metrics or --admin.");
   const Token = `slct_${randomBytes(32).toString("base64url")}`;
   const Line = `${name} ${writeRights(rights)} ${hashOf(Token)}`;
   parseTokens(Line);

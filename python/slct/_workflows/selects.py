@@ -19,7 +19,7 @@ from .._cases import (
     write_need,
 )
 from .._decode import decode
-from .._encode import encode
+from .._encode import SPARSE, encode
 from .._errors import Failure, SlctError, describe
 from .._hints import TypeForm
 from .._large import pack
@@ -46,12 +46,13 @@ class Request(Taken, Generic[T]):
     """A request that the run has taken. Answer it at once or after some steps. Only the first answer counts.
 
     The caller gets `unanswered` if the task or the iteration that has taken the request ends without an answer. To
-    answer in other code, return the request from that task.
+    answer in other code, return the request from that task. `by` is the verified sender, as in `Selected`.
     """
 
     value: T
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
     _op: str = field(default="", repr=False)
+    by: str | None = field(default=None, repr=False, metadata=SPARSE)
 
     def reply(self, value: object = None) -> None:
         """Sends the answer to the caller."""
@@ -181,7 +182,9 @@ async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> 
     if case.op in ("inbox", "recv", "request", "take"):
         note_receive(branch, operation, event["Value"] if case.op == "take" else None)
     value = await _read(case, event, branch, operation)
-    selected = SelectedInWorkflow(tag, value, True, event.get("Headers") or {}, index, event.get("From"))
+    selected = SelectedInWorkflow(
+        tag, value, True, event.get("Headers") or {}, index, event.get("From"), event.get("By")
+    )
     if case.has_receipt:
         vars(selected)["__receipt"] = Case("result", operation.op)
     return selected
@@ -234,4 +237,4 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
     if case.op != "request":
         return value
     note_taken(execution, operation.op)
-    return Request(value, event.get("Headers") or {}, operation.op)
+    return Request(value, event.get("Headers") or {}, operation.op, event.get("By"))

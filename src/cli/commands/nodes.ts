@@ -82,6 +82,7 @@ export function addTokens(program: Command): void {
       "start runs whose IDs begin with these prefixes, and neither read nor change them",
       prefixes,
     )
+    .option("--signal <prefixes>", "send signals and requests to such runs, and neither read nor change them", prefixes)
     .option(
       "--read <prefixes>",
       "read states and channels whose names begin with these prefixes; '*' for all",

@@ -1,6 +1,7 @@
 /**
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
+import { senderText } from "../../../runs/views/senders.js";
 import { tokensText } from "../../../runs/views/timeline-tokens.js";
 import { itemsText } from "../../../runs/format/maps.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
@@ -184,7 +185,7 @@ function durationOf(record: RecordOut, { nowMs }: Setting): string {
 type Note = string | false | undefined;
 
 function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
-  const { Kind, Status, Attempt = 1, DueAt, Child, From, Iteration, StartedAt, Tokens } = record;
+  const { Kind, Status, Attempt = 1, DueAt, Child, Iteration, StartedAt, Tokens } = record;
   const due = DueAt !== undefined && (DueAt > nowMs ? `in ${ageText(DueAt - nowMs)}` : "now");
   switch (Kind) {
     case "step":
@@ -201,7 +202,7 @@ function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
     case "message":
     case "request":
     case "select":
-      return [Child && `to ${Child}`, From && `from ${From}`, Status === "waiting" && due && `timer ${due}`];
+      return [Child && `to ${Child}`, senderText(record), Status === "waiting" && due && `timer ${due}`];
     case "call":
     case "spawn":
       return [Child, queueNote(child?.queuedMs), Status === "waiting" && due && `timer ${due}`];

@@ -70,7 +70,10 @@ export function hasReceived({ Inbox, Request, Recv }: WireCase, { ok }: Selected
   return ok && (Inbox ?? Request ?? Recv) !== undefined;
 }
 
-export function answerOf(wire: WireCase, { tag, value, headers, from, closed }: Selected): Omit<WorkerAnswer, "Op"> {
+export function answerOf(
+  wire: WireCase,
+  { tag, value, headers, by, from, closed }: Selected,
+): Omit<WorkerAnswer, "Op"> {
   const Value = wire.Take ? (value as Place).name : value;
-  return { Case: Number(tag), Value, Headers: headers, From: from ?? undefined, Closed: closed };
+  return { Case: Number(tag), Value, Headers: headers, By: by ?? undefined, From: from ?? undefined, Closed: closed };
 }

@@ -16,10 +16,10 @@ import type { WorkerAnswer, Event } from "./messages.js";
 export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;
   if (!("Op" in event)) return JSON.stringify({ ...event, At, Epoch });
-  const { Op, Branch, Case, Value, Headers, From, Closed, Error, Returned, Writes } = event;
+  const { Op, Branch, Case, Value, Headers, By, From, Closed, Error, Returned, Writes } = event;
   const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
   const outcome = { Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Returned, Error, Epoch };
-  return JSON.stringify(Object.assign(outcome, { Writes, From }));
+  return JSON.stringify(Object.assign(outcome, { Writes, From, By }));
 }
 
 /**
@@ -72,7 +72,7 @@ function outcomeOf(id: string, { op, is }: JournalEntry, wait: WaitEntry): Omit<
   if (Op === caseOps.take) return { Value: placeName(op) };
   if (Op !== caseOps.recv) return Op !== undefined && wait.isOk ? {} : undefined;
   if (isInboxOf(id, chan) || requestNameIn(chan) !== undefined)
-    return wait.isOk ? { Value: storedSignal.value, Headers: storedSignal.headers } : undefined;
+    return wait.isOk ? { Value: storedSignal.value, Headers: storedSignal.headers, By: storedSignal.by } : undefined;
   // The code gets the ID in a receipt without its namespace, which the journal does not tell.
   if (isReceiptChannel(chan)) return undefined;
   if (resultOwner(chan) !== undefined || isPromiseOf(id, chan))

@@ -286,6 +286,8 @@ export interface WorkerAnswer {
   readonly Case?: number | undefined;
   readonly Value?: unknown;
   readonly Headers?: RunHeaders | undefined;
+  /** The sender of a signal or a request, if a node has verified it. */
+  readonly By?: string | undefined;
   readonly From?: string | undefined;
   readonly Closed?: true | undefined;
   readonly Writes?: string | undefined;

@@ -50,6 +50,7 @@ const answer: FieldsOf<WorkerAnswer> = {
   Case: count,
   Value: anything,
   Headers: texts,
+  By: text,
   From: text,
   Closed: yes,
   Returned: yes,

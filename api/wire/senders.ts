@@ -1,0 +1,36 @@
+/**
+ * Keeps the sender of a signal true. The check looks at commands, so it also covers a value that is sent straight to the
+ * channel of an inbox.
+ */
+import { SlctError } from "../../protocol/errors.js";
+import { inboxPrefix } from "../../protocol/names.js";
+import { storedSignalOf } from "../../runs/format/run.js";
+import type { Json } from "../../protocol/responses.js";
+import { selectsOf, type Command } from "../../select/command.js";
+import type { Raw } from "../../select/types.js";
+
+const decoder = new TextDecoder();
+
+/**
+ * @param sender the name of the token or the person. Undefined if the node has verified none
+ * @throws SlctError `forbidden` if a signal or a request of the command names another sender
+ */
+export function checkSenders(command: Command, sender: string | undefined): void {
+  for (const { chan, data } of sendsOf(command)) {
+    if (data === undefined || !chan?.includes(inboxPrefix(""))) continue;
+    const { by = sender } = storedSignalOf(JSON.parse(decoder.decode(data)) as Json);
+    if (by !== sender)
+      throw new SlctError(
+        "forbidden",
+        `Only a node writes the sender of a signal. Leave out "by" in the value for ${chan}.`,
+      );
+  }
+}
+
+function sendsOf(command: Command): { readonly chan: string | null; readonly data?: Raw | undefined }[] {
+  if (command.kind === "select") return command.cases.filter((one) => one.op === "send");
+  if (command.kind !== "put" && command.kind !== "patch") return [];
+  const selects = [...selectsOf(command), ...(command.spawn ?? []).flatMap((one) => one.selects)];
+  const sends = selects.flatMap(({ cases }) => cases.filter((one) => one.op === "send"));
+  return command.kind === "put" && command.send ? [command.send, ...sends] : sends;
+}
