@@ -46,8 +46,10 @@ let previous = "";
 export function onKey(event: KeyboardEvent): void {
   const { key, ctrlKey, metaKey, altKey } = event;
   const field = find("textarea:focus, select:focus, input:focus:not([type=checkbox])");
-  if (key === "Enter" && (ctrlKey || metaKey || field?.matches("dialog input")))
-    field?.closest("dialog, .columns")?.querySelector<HTMLElement>(".main")?.click();
+  // A held key must not press one button after the other.
+  if (key === "Enter" && event.repeat && !(field instanceof HTMLTextAreaElement)) event.preventDefault();
+  if (key === "Enter" && (ctrlKey || metaKey) && !event.repeat)
+    field?.closest(".columns")?.querySelector<HTMLElement>(".main")?.click();
   if (ctrlKey || metaKey || altKey || find("dialog[open]")) return;
   if (key === "Escape") field?.blur();
   if (field) return;

@@ -2,15 +2,15 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 
 export function cell<T>(value: T) {
-  const readers = new Set<(value: T) => void>();
+  const readers = new Set<(next: () => T) => void>();
   return {
     get: () => value,
     set(next: T): void {
       value = next;
-      for (const reader of readers) reader(next);
+      for (const reader of readers) reader(() => next);
     },
     use(): T {
-      const [, reader] = useState(value);
+      const [, reader] = useState(() => value);
       useLayoutEffect(() => {
         readers.add(reader);
         return () => void readers.delete(reader);

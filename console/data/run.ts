@@ -68,3 +68,9 @@ export async function readWhole(id: string, place: TimelinePosition, op: string)
   }
   throw new Error(`${id} no longer has the record ${op} on this page.`);
 }
+
+/** Adds to the outcome of a change why the run still does not continue. A step that is retried does continue. */
+export async function withProblem(id: string, outcome: string): Promise<string> {
+  const { Problem } = (await readOnce<RunOut>(runPath(id), {}).catch(() => undefined)) ?? {};
+  return Problem && Problem.Code !== "retrying" ? `${outcome} ${Problem.Message}` : outcome;
+}

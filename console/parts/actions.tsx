@@ -1,73 +1,120 @@
 /** What a person can do to states and channels. The actions on runs: run/actions.tsx. */
-import { channelPath } from "../../protocol/paths.js";
+import { channelPath, statePath } from "../../protocol/paths.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { readJson } from "../data/json.js";
-import { client, post } from "../data/session.js";
+import { ignoring, isSlctError } from "../../sdk/values/errors.js";
+import type { Outlook, Sending } from "../data/change.js";
+import { valueOf } from "../data/json.js";
+import { readOnce } from "../data/session.js";
 import type { Action } from "./buttons.js";
-import { question, toast } from "./dialog.js";
+import { askToChange } from "./change.js";
+import { count } from "./time.js";
 
 /** The callers of an open run would wait for ever if it were deleted. */
 const isOpenRun = ({ ID, Selects }: StateOut) =>
   Selects.some(({ Cases, Result }) => !Result && Cases[0]?.Chan === cancelChannel(ID));
 
-export const resume: Action<{ ID: string; Status: string }> = {
-  effect: "Work goes on.",
-  fits: ({ Status }) => Status === "paused",
-  run: ({ ID }) => client.resumeState(ID),
-};
+interface StateAction extends Omit<Action<StateOut>, "changeOf"> {
+  /** The state is this afterwards. */
+  readonly done: string;
+  readonly send: (path: string, request: Sending["request"]) => Promise<unknown>;
+}
+
+function stateAction({ done, send, ...action }: StateAction): Action<StateOut> {
+  function outlookOf(id: string, state: StateOut | undefined): Outlook {
+    if (state && action.fits(state)) return { facts: String(state.CreatedAt) };
+    const refusal = `${id} ${state ? `is now ${state.Status}` : "was deleted"}.`;
+    return { facts: "", refusal, isNeedless: state === undefined || !action.asks };
+  }
+  const changeOf: Action<StateOut>["changeOf"] = ({ ID, ...shown }) => ({
+    seen: outlookOf(ID, { ID, ...shown }),
+    look: async () =>
+      outlookOf(ID, await readOnce<StateOut>(statePath(ID), { data: false }).catch(ignoring("not_found"))),
+    changed: `Another state now has the ID ${ID}. Confirm again to change that one.`,
+    send: ({ request }) => send(statePath(ID), request).then(() => ({ outcome: `${ID} is ${done}.`, isChanged: true })),
+  });
+  return { ...action, changeOf };
+}
 
 export const stateActions: Record<string, Action<StateOut>> = {
-  Resume: resume,
-  Pause: {
+  Resume: stateAction({
+    effect: "Work goes on.",
+    done: "resumed",
+    fits: ({ Status }) => Status === "paused",
+    send: (path, request) => request("PUT", `${path}/resume`),
+  }),
+  Pause: stateAction({
     effect: "Work stops until you resume it. Values still arrive.",
+    done: "paused",
     fits: ({ Status }) => ["waiting", "pending", "running"].includes(Status),
-    run: ({ ID }) => client.pauseState(ID, "in the console"),
-  },
-  Delete: {
+    send: (path, request) => request("PUT", `${path}/pause`, { Reason: "in the console" }),
+  }),
+  Delete: stateAction({
     effect: "Data, history and places in line are lost. No code runs.",
+    done: "deleted",
     asks: true,
     fits: (state) => !isOpenRun(state),
-    run: ({ ID }) => client.deleteState(ID, { force: true }),
-  },
+    send: (path, request) => request("DELETE", `${path}?force=true`),
+  }),
 };
 
 const fields = { "Value, as JSON": "true" };
 
+/** The node has one message for all selects that cannot fire. */
+const unlessReady = (reason: string) => (error: unknown) => {
+  throw isSlctError(error, "not_ready") ? new Error(reason) : error;
+};
+
 export function askToSend(chan: string): void {
-  async function run(text: string) {
-    const value = readJson(text);
+  async function send({ values: [text = ""], request }: Sending) {
+    const value = valueOf(text) ?? null;
     // The SDK wraps the values of inboxes and promises. A promise gets its value by a close.
     const owner = ownerOf(chan) ?? "";
+    if (isPromiseOf(owner, chan)) {
+      await request("POST", `${channelPath(chan)}/close`, { Value: { value } });
+      return `The promise of ${owner} has its value.`;
+    }
     const Data = isInboxOf(owner, chan) ? { value } : value;
-    if (isPromiseOf(owner, chan)) await post(`${channelPath(chan)}/close`, { Value: { value } });
-    else if (!(await post<ResultOut>(`${channelPath(chan)}/send`, { Data }, 0)).Ok) throw new Error("It is closed.");
-    toast.set(`Sent to ${chan}.`);
+    const { Ok } = await request<ResultOut>("POST", `${channelPath(chan)}/send`, { Data }).catch(
+      unlessReady(`Nothing was sent: no receiver waits at ${chan}, and it has no free place.`),
+    );
+    if (!Ok) throw new Error(`Nothing was sent: ${chan} is closed.`);
+    return `Sent to ${chan}.`;
   }
-  question.set({ title: `Send to ${chan}`, text: "One receiver gets this value and goes on.", fields, run });
+  askToChange({ title: `Send to ${chan}`, text: "One receiver gets this value and goes on.", fields, send });
 }
 
 export function askToReceive(chan: string): void {
-  async function run() {
-    const { Data = null, Ok } = await post<ResultOut>(`${channelPath(chan)}/recv`, {}, 0);
-    question.set({ title: Ok ? "Received" : "It is closed", text: <pre>{JSON.stringify(Data, null, 2)}</pre> });
+  async function send({ request }: Sending) {
+    const { Data = null, Ok } = await request<ResultOut>("POST", `${channelPath(chan)}/recv`, {}).catch(
+      unlessReady(`Nothing was received: ${chan} has no value, and no sender waits.`),
+    );
+    return { title: Ok ? "Received" : "It is closed", text: <pre>{JSON.stringify(Data, null, 2)}</pre> };
   }
-  question.set({ title: `Receive from ${chan}`, text: "You take the next value. No other receiver gets it.", run });
+  askToChange({ title: `Receive from ${chan}`, text: "You take the next value. No other receiver gets it.", send });
 }
 
 export function askToClose(chan: string): void {
-  const run = (text: string) => post(`${channelPath(chan)}/close`, { Value: readJson(text) });
-  question.set({
+  async function send({ values: [text = ""], request }: Sending) {
+    await request("POST", `${channelPath(chan)}/close`, { Value: valueOf(text) ?? null });
+    return `${chan} is closed.`;
+  }
+  askToChange({
     title: `Close ${chan}`,
     text: "Senders fail from now on. All receivers get this value.",
     fields,
-    run,
+    send,
   });
 }
 
 export function askToMake(): void {
-  const run = (name: string, places: string) => client.makeChannel(name.trim(), Number(places));
+  async function send({ values: [name = "", places = ""], request }: Sending) {
+    if (name.trim() === "") throw new Error("Give the channel a name.");
+    if (!/^\d+$/.test(places.trim())) throw new Error("Places must be a whole number, such as 10.");
+    await request("PUT", channelPath(name.trim()), { Buffer: Number(places) });
+    return `${name.trim()} has ${count(Number(places), "place")}.`;
+  }
   const text = "A sender goes on at once while a place is free.";
-  question.set({ title: "Make a channel", text, fields: { Name: "", Places: "10" }, run });
+  askToChange({ title: "Make a channel", text, fields: { Name: "", Places: "10" }, send });
 }

@@ -1,55 +1,51 @@
 /** The buttons of actions, for one item or for marked rows. A token gets no button for which it has no right. */
-import type { ComponentChild } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { cell } from "../data/cell.js";
+import type { Change, Outcome } from "../data/change.js";
 import { route } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
-import { question, report } from "./dialog.js";
+import { askToChange, askToChangeAll, changeAtOnce, type Question } from "./change.js";
 import { Button } from "./page.js";
 import { count } from "./time.js";
 
 type Item = { readonly ID: string };
 
-export interface Action<T> {
+/** A change that fits one item as well as several marked rows. */
+export interface Action<T> extends Pick<Question, "fields"> {
   readonly effect: string;
   /** The action needs a confirmation, even for one item. */
   readonly asks?: true;
-  /** The input fields of the confirmation. `run` gets their values. */
-  readonly fields?: Record<string, string>;
   readonly fits: (item: T) => boolean;
-  readonly run: (item: T, ...values: string[]) => Promise<unknown>;
+  readonly changeOf: (item: T) => Change<{ readonly outcome: Outcome; readonly isChanged: boolean }>;
 }
 
-/** What an action would do to a marked row, and the call that does just that. */
-export interface Preview {
-  readonly shown: ComponentChild;
-  readonly run: (...values: string[]) => Promise<unknown>;
+function questionOf<T extends Item>(verb: string, { effect, fields = {}, changeOf }: Action<T>, item: T) {
+  const change = changeOf(item);
+  const send: Change["send"] = async (sending) => (await change.send(sending)).outcome;
+  return { ...change, send, title: `${verb} ${item.ID}`, text: effect, fields };
 }
 
-export type MarkedAction<T> =
-  Action<T> | (Omit<Action<T>, "run"> & { readonly preview: (item: T) => Promise<Preview> });
+export function askFor<T extends Item>(verb: string, action: Action<T>, item: T): void {
+  askToChange(questionOf(verb, action, item));
+}
 
 export function Buttons<T extends Item>({ actions, item }: { actions: Record<string, Action<T>>; item: T }) {
-  return Object.entries(actions).map(([verb, { effect, asks, fields = {}, fits, run }]) => {
-    if (!mayWrite(item.ID) || !fits(item)) return null;
-    if (!asks) return <Button text={verb} run={() => report(run(item), effect)} />;
-    const asked = { title: `${verb} ${item.ID}`, text: effect, fields };
-    return (
-      <Button text={`${verb}…`} run={() => question.set({ ...asked, run: (...values) => run(item, ...values) })} />
-    );
+  return Object.entries(actions).map(([verb, action]) => {
+    if (!mayWrite(item.ID) || !action.fits(item)) return null;
+    if (action.asks) return <Button text={`${verb}…`} run={() => askFor(verb, action, item)} />;
+    return <Button text={verb} run={() => changeAtOnce(questionOf(verb, action, item))} />;
   });
 }
 
 /** `mark` is the check box of a row. The buttons of `bar` say how many rows they change, and name them in a question. */
-export function useMarks<T extends Item>(actions: Record<string, MarkedAction<T>>, noun: string) {
+export function useMarks<T extends Item>(actions: Record<string, Action<T>>, noun: string) {
   const [marked, setMarked] = useState<T[]>([]);
   // Another filter shows other rows, so the marks are cleared.
   useLayoutEffect(() => setMarked([]), [JSON.stringify(route.use().query)]);
-  const unmark = (item: T) => setMarked((items) => items.filter(({ ID }) => ID !== item.ID));
+  const unmark = (id: string) => setMarked((items) => items.filter(({ ID }) => ID !== id));
 
   function mark(item: T) {
     const isMarked = marked.some(({ ID }) => ID === item.ID);
-    const toggle = () => (isMarked ? unmark(item) : setMarked((items) => [...items, item]));
+    const toggle = () => (isMarked ? unmark(item.ID) : setMarked((items) => [...items, item]));
     return (
       mayWrite(item.ID) && <input type="checkbox" aria-label={`Mark ${item.ID}`} checked={isMarked} onChange={toggle} />
     );
@@ -58,9 +54,9 @@ export function useMarks<T extends Item>(actions: Record<string, MarkedAction<T>
   const buttons = Object.entries(actions).map(([verb, action]) => {
     const items = marked.filter(action.fits);
     const title = `${verb} ${count(items.length, noun)}`;
-    return (
-      items.length > 0 && <Button text={`${title}…`} run={() => askForAll(action, items, { title, noun, unmark })} />
-    );
+    const asked = { title, text: action.effect, fields: action.fields ?? {} };
+    const ask = () => askToChangeAll(asked, { noun, changes: changesOf(action, items), done: unmark });
+    return items.length > 0 && <Button text={`${title}…`} run={ask} />;
   });
   const bar = marked.length > 0 && (
     <div class="marked row">
@@ -72,39 +68,12 @@ export function useMarks<T extends Item>(actions: Record<string, MarkedAction<T>
   return { mark, bar };
 }
 
-/** A row that refuses stays marked and stops no other. The question then shows what the action would do to it now. */
-async function askForAll<T extends Item>(
-  action: MarkedAction<T>,
-  items: T[],
-  { title, noun, unmark }: { title: string; noun: string; unmark: (item: T) => void },
-) {
-  async function previewsOf(left: Iterable<T>) {
-    const previews = new Map<T, Preview>();
-    for (const item of left)
-      if ("preview" in action) previews.set(item, await action.preview(item));
-      else previews.set(item, { shown: null, run: (...values) => action.run(item, ...values) });
-    return previews;
-  }
-  const previews = cell(await previewsOf(items));
-
-  async function run(...values: string[]) {
-    const refused = new Map<T, string>();
-    for (const [item, preview] of previews.get())
-      await preview.run(...values).then(
-        () => unmark(item),
-        (error: Error) => refused.set(item, `${item.ID}: ${error.message}`),
-      );
-    if (refused.size === 0) return;
-    previews.set(await previewsOf(refused.keys()));
-    throw new Error([`${count(refused.size, noun)} did not change.`, ...refused.values()].join("\n"));
-  }
-
-  function Shown() {
-    const shown = Array.from(previews.use().values(), (preview) => preview.shown);
-    // A marked row may have left the list since, so the question names each one.
-    return "preview" in action ? shown : <p>{items.map(({ ID }) => ID).join(", ")}</p>;
-  }
-  question.set({ title, text: [action.effect, <Shown />], fields: action.fields ?? {}, run });
+function changesOf<T extends Item>(action: Action<T>, items: readonly T[]): Map<string, Change<boolean>> {
+  const entries = items.map((item): [string, Change<boolean>] => {
+    const change = action.changeOf(item);
+    return [item.ID, { ...change, send: async (sending) => (await change.send(sending)).isChanged }];
+  });
+  return new Map(entries);
 }
 
 function markPage(): void {

@@ -6,7 +6,7 @@ import type { CaseOut } from "../../protocol/responses.js";
 import { isBytes, isReference } from "../../protocol/large-values.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { token } from "../data/session.js";
-import { report } from "./dialog.js";
+import { showError, toast } from "./dialog.js";
 import { LargeValue } from "./large-value.js";
 import { Channel } from "./names.js";
 import { Button, Section } from "./page.js";
@@ -85,7 +85,8 @@ export function Command({ title, method, path, body }: { title: string; method: 
   const json = body ? ` \\\n  --json '${JSON.stringify(body).replaceAll("'", "'\\''")}'` : "";
   const header = token && ' -H "Authorization: Bearer $SLCT_TOKEN"';
   const text = `curl -X ${method} '${location.origin}${path}'${header}${json}`;
-  const copy = <Button text="Copy" look="quiet" run={() => report(navigator.clipboard.writeText(text), "Copied.")} />;
+  const write = () => navigator.clipboard.writeText(text).then(() => toast.set("Copied."), showError);
+  const copy = <Button text="Copy" look="quiet" run={write} />;
   return (
     <Section title={title} more={isSecureContext && copy}>
       <pre>{text}</pre>

@@ -1,6 +1,6 @@
 /** What views are made of: title, sections, buttons, and the look of a read without data. */
 import type { ComponentChildren as Children } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { refresh, type Live } from "../data/live.js";
 
 /** A new view puts the focus on its title. */
@@ -35,12 +35,31 @@ export const Facts = ({ of }: { of: Record<string, Children> }) => (
   <dl>{Object.entries(of).map(([name, fact]) => (fact || fact === 0) && [<dt>{name}</dt>, <dd>{fact}</dd>])}</dl>
 );
 
-type ButtonProps = { text: string; run: () => unknown; look?: "main" | "quiet" | "news"; pressed?: boolean };
-export const Button = ({ text, run, look, pressed }: ButtonProps) => (
-  <button type="button" class={look} aria-pressed={pressed} onClick={() => void run()}>
-    {text}
-  </button>
-);
+interface ButtonProps {
+  readonly text: string;
+  /** If it returns a promise, the button is busy until that settles. */
+  readonly run: () => unknown;
+  readonly look?: "main" | "quiet" | "news";
+  readonly pressed?: boolean;
+  readonly isBusy?: boolean;
+}
+
+/** A button ignores the second click of a double click, which may hit a button that the first has just brought up. */
+export function Button({ text, run, look, pressed, isBusy = false }: ButtonProps) {
+  const [isRunning, setRunning] = useState(false);
+  function clicked({ detail }: MouseEvent) {
+    if (detail > 1 || isBusy || isRunning) return;
+    const result = run();
+    if (!(result instanceof Promise)) return;
+    setRunning(true);
+    void result.finally(() => setRunning(false));
+  }
+  return (
+    <button type="button" class={look} aria-pressed={pressed} aria-disabled={isBusy || isRunning} onClick={clicked}>
+      {text}
+    </button>
+  );
+}
 
 export const Link = ({ text, to, look }: { text: string; to: string; look?: string }) => (
   <a class={look} href={to}>

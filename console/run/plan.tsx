@@ -1,93 +1,54 @@
-/** The question before a repair. It shows the dry run, and makes the repair only if that is still true. */
+/** The dry run of a repair, as the outlook of a change. */
 import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../runs/views/repair-text.js";
 import { setAsideSentence, unlistedSentence } from "../../runs/views/repair-text.js";
 import { hasUnlisted } from "../../runs/views/totals.js";
 import { isSlctError } from "../../sdk/values/errors.js";
 import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/runs.js";
-import { cell } from "../data/cell.js";
-import { question } from "../parts/dialog.js";
+import type { Change, Outlook } from "../data/change.js";
 import { Table, type Columns } from "../parts/table.js";
 import { nameOf } from "./words.js";
 
-interface Planned {
-  readonly title: string;
-  readonly text?: string;
-  readonly fields: Record<string, string | false>;
-  /** Makes the body of the requests from the values of the fields. */
-  readonly read: (...values: string[]) => object;
-  readonly preview: (body: object) => Promise<RetryOut>;
-  readonly apply: (body: object) => Promise<unknown>;
-}
+const changed = "The dry run is now different. Read it, and confirm again.";
 
-/** The result of a dry run. If it has both a refusal and a plan, the plan is that of the forced repair. */
-interface Outlook {
-  readonly refusal?: string;
-  readonly plan?: RetryOut;
-}
-
-export const planChanged = "The dry run is now different. Read it, and confirm again.";
-
-const mayForce = (refusal = "") => refusal.includes('"force"');
-
-export async function askWithPlan({ title, text, fields, read, preview, apply }: Planned): Promise<void> {
+/** @param dryRun gets the values of the fields */
+export function planned(
+  dryRun: (values: readonly string[], Force?: true) => Promise<RetryOut>,
+  { mayForce }: { mayForce: boolean },
+): Pick<Change, "look" | "changed"> {
   let isAccepted = false;
-  let toggles = 0;
+  function accept(event: Event) {
+    isAccepted = (event.target as HTMLInputElement).checked;
+  }
 
   /** The first dry run is never forced, so that the dialog always names the risk that the user accepts. */
-  async function look(values: string[]): Promise<Outlook> {
-    const plain = await dryRun(values, undefined);
-    if (!isAccepted || !mayForce(plain.refusal)) return plain;
-    return { ...plain, ...(await dryRun(values, true)) };
-  }
-
-  async function dryRun(values: string[], Force: true | undefined): Promise<Outlook> {
-    try {
-      return { plan: await preview({ ...read(...values), Force }) };
-    } catch (error) {
-      return { refusal: (error as Error).message };
-    }
-  }
-
-  const shown = cell(await look(Object.values(fields).map(String)));
-
-  async function toggled(...values: string[]) {
-    toggles += 1;
-    const own = toggles;
-    const outlook = await look(values);
-    if (own === toggles) shown.set(outlook);
-  }
-
-  async function run(...values: string[]) {
-    const { refusal, plan } = shown.get();
-    try {
-      if (plan) return await apply({ ...read(...values), Force: refusal ? true : undefined, IfPlan: plan.Plan });
-    } catch (error) {
-      if (!isSlctError(error, "plan_changed", "bad_request", "not_failed")) throw error;
-      shown.set(await look(values));
-      if (shown.get().plan && error.code !== "plan_changed") throw error;
-    }
-    if (!plan) shown.set(await look(values));
-    throw new Error(shown.get().plan ? planChanged : "Nothing has changed. The reason is above.");
-  }
-
-  function Shown() {
-    const { refusal, plan } = shown.use();
-    const accept = (event: Event) => {
-      isAccepted = (event.target as HTMLInputElement).checked;
-    };
-    return [
-      text && <p>{text}</p>,
-      refusal && <p role="alert">{refusal}</p>,
-      mayForce(refusal) && (
-        <label>
-          Force it, and accept this risk <input type="checkbox" checked={isAccepted} onChange={accept} />
-        </label>
-      ),
-      plan && <Plan {...plan} />,
+  async function look(values: readonly string[]): Promise<Outlook> {
+    const plain = await dryRun(values).then(outlookOf, refusalOf);
+    const risk = plain.refusal;
+    if (!mayForce || !risk?.includes('"force"')) return plain;
+    const forced = isAccepted ? await dryRun(values, true).then(outlookOf, refusalOf) : plain;
+    const shown = [
+      forced !== plain && <p role="alert">{risk}</p>,
+      <label>
+        Force it, and accept this risk <input type="checkbox" defaultChecked={isAccepted} onChange={accept} />
+      </label>,
+      forced.shown,
     ];
+    return { ...forced, shown, facts: risk + forced.facts, conditions: { ...forced.conditions, Force: true } };
   }
+  return { look, changed };
+}
 
-  question.set({ title, text: <Shown />, fields, run, toggled: (...values) => void toggled(...values) });
+function outlookOf(plan: RetryOut): Outlook {
+  if (plan.Resumed === false) return { facts: "", refusal: `${plan.ID} is not paused.`, isNeedless: true };
+  return { shown: <Plan {...plan} />, facts: plan.Plan, conditions: { IfPlan: plan.Plan } };
+}
+
+/** The retry of a parent may have retried this run already. */
+function refusalOf(error: unknown): Outlook {
+  if (!isSlctError(error) || (error.status ?? 500) >= 500) throw error;
+  // A mistake in the ID of a fork says nothing about the run, so the last dry run stays on the screen.
+  if (error.code === "exists" || error.code === "bad_id") throw error;
+  return { facts: "", refusal: error.message, isNeedless: error.code === "not_failed" };
 }
 
 const workColumns: Columns<SetAsideOut> = { Run: ({ ID }) => ID, Work: (work) => nameOf(work) };
@@ -99,9 +60,8 @@ const totalColumns: Columns<TotalOut> = {
   Keys: keysText,
 };
 
-export function Plan(plan: RetryOut) {
+function Plan(plan: RetryOut) {
   const { Again, SetAside = [], Totals, Warnings = [], Complete, Resumed } = plan;
-  if (Resumed === false) return <p>It is not paused.</p>;
   const hasNewKeys = Totals.some(({ Keys }) => Keys === "new");
   return (
     <div class="plan">

@@ -1,15 +1,17 @@
 /** The repairs of a run. Each shows its dry run first. */
 import { runPath } from "../../protocol/paths.js";
-import type { RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { BriefOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import { resetSentence, settledSentence } from "../../runs/views/change-text.js";
 import { randomHex } from "../../sdk/client/request.js";
-import { ignoring, isSlctError } from "../../sdk/values/errors.js";
+import type { Sending } from "../data/change.js";
 import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";
+import { withProblem } from "../data/run.js";
 import { mayWrite, post } from "../data/session.js";
-import type { Preview } from "../parts/buttons.js";
-import { toast, type Question } from "../parts/dialog.js";
+import type { Action } from "../parts/buttons.js";
+import { askToChange, type Question } from "../parts/change.js";
 import { Button } from "../parts/page.js";
-import { askWithPlan, Plan, planChanged } from "./plan.js";
+import { planned } from "./plan.js";
 import { nameOf } from "./words.js";
 
 /** The nodes cannot read the journal behind a codec. */
@@ -26,9 +28,7 @@ export function repairButtons(run: RunOut, of: string, record: RecordOut) {
   // An activity is named `queue.activity`.
   const isWork = Kind === "step" || (Kind === "call" && Name.includes("."));
   const offers = {
-    "Try now":
-      Status === "retrying" &&
-      (() => ask(of, "retry", { title: `Try the failing steps of ${of} now`, body: { Now: true } })),
+    "Try now": Status === "retrying" && (() => askToTryNow(of)),
     Settle: isWork && (isOpen || (Status === "failed" && isOwn && mayRetry(run))) && (() => askToSettle(of, record)),
     Resume: isOwn && run.Status === "paused" && (isOpen || Problem) && (() => askToResume(run)),
     "Retry from here": isOwn && isOperation && mayRetry(run) && (() => askToRetry(run, record)),
@@ -37,82 +37,100 @@ export function repairButtons(run: RunOut, of: string, record: RecordOut) {
   return Object.entries(offers).map(([text, open]) => open && <Button text={`${text}…`} run={open} />);
 }
 
-export const askToRetry = ({ ID }: RunOut, from?: RecordOut) =>
+export const askToRetry = ({ ID }: RunSummaryOut, from?: RecordOut) =>
   ask(ID, "retry", {
     title: `Retry ${ID}${from ? ` from ${nameOf(from)}` : ""}`,
-    body: { From: from?.Op },
     fields: dropField,
-    read: (drops) => ({ DropSignals: flagOf(drops) }),
+    read: ([drops]) => ({ From: from?.Op, DropSignals: flagOf(drops) }),
+    done: () => `${ID} is retried.`,
   });
 
-export const askToResume = ({ ID }: RunOut) => ask(ID, "resume", { title: `Resume ${ID}` });
+const askToTryNow = (id: string) =>
+  ask(id, "retry", {
+    title: `Try the failing steps of ${id} now`,
+    read: () => ({ Now: true }),
+    done: () => `The next attempt of ${id} is due now.`,
+  });
 
-/** What a repair would do to a marked row of a list, and the repair that does just that. It cannot be forced. */
-export async function previewOf({ ID }: RunSummaryOut, verb: "retry" | "resume"): Promise<Preview> {
-  const path = `${runPath(ID)}/${verb}`;
-  try {
-    const plan = await post<RetryOut>(path, { DryRun: true });
-    // The retry of a parent may have retried this run already.
-    const run = () => post(path, { IfPlan: plan.Plan }).catch(ignoring("not_failed")).catch(inOwnWords);
-    return { shown: [<h2>{ID}</h2>, <Plan {...plan} />], run };
-  } catch (error) {
-    const { message } = error as Error;
-    const shown = [<h2>{ID}</h2>, <p role="alert">{message}</p>];
-    return { shown, run: () => Promise.reject(new Error(message)) };
-  }
-}
+export const askToResume = ({ ID }: RunSummaryOut) =>
+  ask(ID, "resume", {
+    title: `Resume ${ID}`,
+    done: ({ Resumed }) => `${ID} ${Resumed === false ? "was not paused" : "is resumed"}.`,
+  });
 
-function inOwnWords(error: unknown): never {
-  throw isSlctError(error, "plan_changed") ? new Error(planChanged) : error;
+/** The repair of a marked row. It cannot be forced, because each run has its own risk. */
+export function markedRepair(verb: "retry" | "resume"): Action<RunSummaryOut>["changeOf"] {
+  return ({ ID }) => ({
+    ...planned(() => post(`${runPath(ID)}/${verb}`, { DryRun: true }), { mayForce: false }),
+    async send({ request }) {
+      const { Resumed } = await request<RetryOut>("POST", `${runPath(ID)}/${verb}`, {});
+      return { outcome: "", isChanged: Resumed !== false };
+    },
+  });
 }
 
 const askToSettle = (id: string, step: RecordOut) =>
   ask(id, "settle", {
     title: `Settle ${nameOf(step)} of ${id}`,
-    body: { Step: step.Op },
     fields: { "It returns, as JSON": "null", "Or it fails with this message": "" },
-    read: (value, error) => ({ Value: valueOf(value), Error: error || undefined }),
+    read: ([value = "", error]) => ({ Step: step.Op, Value: valueOf(value), Error: error || undefined }),
+    done: settledSentence,
   });
 
-const askToReset = ({ ID, CodeVersion = "" }: RunOut, to: RecordOut) =>
+function askToReset({ ID, CodeVersion = "" }: RunOut, to: RecordOut): void {
+  const versionIn = ([version]: readonly string[]) => version?.trim() || undefined;
   ask(ID, "reset", {
     title: `Reset ${ID} to ${nameOf(to)}`,
-    body: { From: to.Op },
     fields: { "Version of the code": CodeVersion, ...dropField },
-    read: (version, drops) => ({ CodeVersion: version.trim() || undefined, DropSignals: flagOf(drops) }),
+    read: (values) => ({ From: to.Op, CodeVersion: versionIn(values), DropSignals: flagOf(values[1]) }),
+    done: (reset, values) => resetSentence(reset, { from: nameOf(to), version: versionIn(values) }),
   });
+}
 
-export function askToFork({ ID, CodeVersion = "" }: RunOut, from?: RecordOut): Promise<void> {
+export function askToFork({ ID, CodeVersion = "" }: RunOut, from?: RecordOut): void {
   const path = `${runPath(ID)}/fork`;
   // The dry run and the fork must name the same run.
   const key = randomHex(16);
   const start = from
     ? `keeps the results before ${nameOf(from)}, and goes on from there`
     : "begins with the same input";
-  return askWithPlan({
+  const read = ([id, version]: readonly string[]) => ({
+    ID: id?.trim() || key,
+    From: from?.Op,
+    CodeVersion: version?.trim() || undefined,
+  });
+  async function send({ values, request }: Sending) {
+    const fork = await request<BriefOut>("POST", `${path}?brief=true`, read(values));
+    const isNew = fork.Changed || fork.Repeated;
+    location.assign(runUrl(fork.ID));
+    return withProblem(fork.ID, isNew ? `${fork.ID} has started as a fork of ${ID}.` : `${fork.ID} exists already.`);
+  }
+  askToChange({
     title: `Fork ${ID}`,
     text: `A new run ${start}. This run does not change.`,
     fields: { "ID of the new run (optional)": "", "Version of the code": CodeVersion },
-    read: (id, version) => ({ ID: id.trim() || key, From: from?.Op, CodeVersion: version.trim() || undefined }),
-    preview: (body) => post(`${path}/preview`, body),
-    apply: async (body) => location.assign(runUrl((await post<RunOut>(path, body)).ID)),
+    ...planned((values, Force) => post(`${path}/preview`, { ...read(values), Force }), { mayForce: true }),
+    send,
   });
 }
 
 const dropField = { "Drop the signals that it has read in the repeated part": false } as const;
 /** A flag is sent only if it is set. */
-const flagOf = (checked: string) => checked === "true" || undefined;
+const flagOf = (checked?: string) => checked === "true" || undefined;
 
-/** `read` turns the values of the fields into a further part of the body. */
-type Repair = Pick<Question, "title" | "fields"> & { body?: object; read?: (...values: string[]) => object };
+interface Repair extends Question {
+  /** Makes the body from the values of the fields. */
+  readonly read?: (values: readonly string[]) => object;
+  readonly done: (repair: RetryOut, values: readonly string[]) => string;
+}
 
-function ask(id: string, verb: string, { title, body, fields, read }: Repair): Promise<void> {
+function ask(id: string, verb: string, { title, fields, read, done }: Repair): void {
   const path = `${runPath(id)}/${verb}`;
-  return askWithPlan({
+  const bodyOf = (values: readonly string[]) => ({ ...read?.(values), Reason: values.at(-1) || undefined });
+  askToChange({
     title,
     fields: { ...fields, "Reason (optional)": "" },
-    read: (...values) => ({ ...body, ...read?.(...values), Reason: values.at(-1) || undefined }),
-    preview: (whole) => post(path, { ...whole, DryRun: true }),
-    apply: (whole) => post(path, whole).then(() => toast.set("The run goes on.")),
+    ...planned((values, Force) => post(path, { ...bodyOf(values), Force, DryRun: true }), { mayForce: true }),
+    send: async ({ values, request }) => withProblem(id, done(await request("POST", path, bodyOf(values)), values)),
   });
 }

@@ -1,22 +1,25 @@
 /** Runs one select on the cluster, and shows it as code and as a request. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { caseOps } from "../../protocol/case-ops.js";
-import type { ResultOut } from "../../protocol/responses.js";
-import { readJson } from "../data/json.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
+import { ignoring } from "../../sdk/values/errors.js";
+import { Attempt, type Sending } from "../data/change.js";
+import { readJson, valueOf } from "../data/json.js";
 import { route, setQuery } from "../data/route.js";
-import { post } from "../data/session.js";
 import { Command, SelectCode, type Case } from "../parts/code.js";
+import { question } from "../parts/dialog.js";
 import { Button, Head, Section, Switch } from "../parts/page.js";
 
 const example = 'recv greetings\nsend offers {"order": 1042}\nafter 5s';
 const choices = { random: "any", order: "the first" };
 const waitMs = 30_000;
+const stopMs = 1;
 
 function readCase(line: string): Case {
   const [, op, rest = "", name = "", value] = /^(\S+)\s*(("(?:[^"\\]|\\.)*"|\S*)\s*(.*))$/.exec(line.trim()) ?? [];
   const Chan = name.startsWith('"') ? readJson<string>(name) : name;
   if (op === "recv" && Chan && !value) return { Op: caseOps.recv, Chan };
-  if (op === "send" && Chan) return { Op: caseOps.send, Chan, Data: readJson(value || "null") };
+  if (op === "send" && Chan) return { Op: caseOps.send, Chan, Data: (valueOf(value ?? "") ?? null) as Json };
   if (op === "after" && rest) return { Op: caseOps.time, After: rest };
   if (op === "at" && Date.parse(rest)) return { Op: caseOps.time, At: Date.parse(rest) };
   if (op === "default" && !rest) return { Op: caseOps.default };
@@ -31,23 +34,57 @@ function readCases(text: string): { Cases: Case[]; problem?: string } {
   }
 }
 
+/** One press of Run. The select stays the same until its outcome is known. */
+function selectOf(body: object) {
+  let sending: Sending | undefined;
+  let stopping: Promise<ResultOut | undefined> | undefined;
+  const ask = (ms: number) => sending?.request<ResultOut>("POST", "/select", body, ms).catch(ignoring("not_ready"));
+  async function send(given: Sending) {
+    sending = given;
+    return (await ask(stopping ? stopMs : waitMs)) ?? stopping;
+  }
+  // A repetition joins the first request, and both end together. Breaking the connection instead could lose a value.
+  function stop() {
+    stopping ??= ask(stopMs)?.catch(() => undefined);
+  }
+  return { attempt: new Attempt({ send }), stop, isStopped: () => stopping !== undefined };
+}
+
+function useSelect() {
+  const [shown, show] = useState<{ text?: string; won?: number; isRunning?: true }>({});
+  const open = useRef<ReturnType<typeof selectOf>>(undefined);
+  const isLeft = useRef(false);
+  // A select that is no longer shown must not take a value.
+  useEffect(
+    () => () => {
+      isLeft.current = true;
+      open.current?.stop();
+    },
+    [],
+  );
+  async function run(body: object) {
+    const select = (open.current ??= selectOf(body));
+    show({ text: "Waits for a case.", isRunning: true });
+    const ending = await select.attempt.make([]);
+    if (ending.is !== "unknown") open.current = undefined;
+    if (ending.is !== "done") return show({ text: ending.problem });
+    const nothing = select.isStopped() ? "Stopped" : `No case was ready within ${waitMs / 1000} s`;
+    if (ending.result === undefined) return show({ text: `${nothing}. Nothing was sent or received.` });
+    const text = JSON.stringify(ending.result, null, 2);
+    if (isLeft.current) question.set({ title: "The select of the playground has fired", text: <pre>{text}</pre> });
+    show({ text, won: ending.result.Case });
+  }
+  return { ...shown, run, open: open.current, clear: () => show({}) };
+}
+
 export function Playground() {
   const { cases = example, choice: Choice = "random" } = route.use().query;
   const { Cases, problem } = readCases(cases);
-  const [{ text, won, running }, setRun] = useState<{ text?: string; won?: number; running?: AbortController }>({});
-  // A select that is no longer shown must not take a value.
-  useEffect(() => () => running?.abort(), [running]);
+  const { text, won, isRunning = false, run, open, clear } = useSelect();
   function edit(changes: Record<string, string>) {
+    if (open) return;
     setQuery(changes);
-    setRun({});
-  }
-  function run() {
-    const running = new AbortController();
-    setRun({ text: "Waits for a case.", running });
-    post<ResultOut>("/select", { Cases, Choice }, waitMs, running).then(
-      (result) => setRun({ text: JSON.stringify(result, null, 2), won: result.Case }),
-      (error: Error) => running.signal.aborted || setRun({ text: error.message }),
-    );
+    clear();
   }
   return (
     <>
@@ -62,16 +99,14 @@ export function Playground() {
             <textarea
               rows={6}
               spellcheck={false}
+              readOnly={open !== undefined}
               value={cases}
               onInput={(event) => edit({ cases: event.currentTarget.value })}
             />
           </label>
           <div class="row">
-            {running ? (
-              <Button text="Stop" run={() => setRun({})} />
-            ) : (
-              <Button text="Run" look="main" run={() => problem ?? run()} />
-            )}
+            <Button text="Run" look="main" isBusy={isRunning} run={() => problem ?? void run({ Cases, Choice })} />
+            {isRunning && <Button text="Stop" run={() => open?.stop()} />}
             If several are ready: <Switch options={choices} value={Choice} set={(choice) => edit({ choice })} />
           </div>
           <Section title="The same as code">

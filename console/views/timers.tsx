@@ -2,15 +2,15 @@
 import type { StateOut } from "../../protocol/responses.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
-import { schedules, type Timetable } from "../../sdk/schedules.js";
+import type { Timetable } from "../../sdk/schedules.js";
 import type { TimerOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, readList, startAt, useLive } from "../data/live.js";
-import { inNamespace, mayWrite, scopes } from "../data/session.js";
+import { mayWrite, scopes } from "../data/session.js";
 import { Bars } from "../parts/bars.js";
-import { report } from "../parts/dialog.js";
 import { StateLink } from "../parts/names.js";
 import { Button, Head, Link, Section } from "../parts/page.js";
+import { changeSchedule } from "../parts/schedule-actions.js";
 import { List, type Columns } from "../parts/table.js";
 import { Countdown, hourMs, moment, number } from "../parts/time.js";
 
@@ -65,8 +65,7 @@ const scheduleColumns: Columns<StateOut> = {
   Actions: ({ ID, Vars: { paused, times } = {} }) => {
     if (times === undefined) return null;
     const button = (text: string, verb: "trigger" | "pause" | "resume") => {
-      const { client, id } = inNamespace(ID);
-      const run = () => report(schedules(client)[verb](id.slice(schedulePrefix.length)), `${text}: done.`);
+      const run = () => changeSchedule(ID, verb, (times as Timetable | null)?.overlap);
       return <Button text={text} look="quiet" run={run} />;
     };
     return (

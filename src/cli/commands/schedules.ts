@@ -9,6 +9,7 @@ import { instant } from "../arguments.js";
 import { noteOf } from "../errors.js";
 import { confirm } from "../input.js";
 import type { Columns } from "../output.js";
+import { skippedText } from "../../../runs/views/change-text.js";
 import { act, show, type Shell } from "../shell.js";
 import { aligned } from "../text.js";
 
@@ -81,12 +82,11 @@ async function find(shell: Shell, name: string): Promise<ScheduleView> {
 }
 
 async function trigger(shell: Shell, name: string, at: number | undefined): Promise<number | void> {
-  const { overlap = "skip" } = await find(shell, name);
+  const { overlap } = await find(shell, name);
   const id = await (await schedulesOf(shell)).trigger(name, { at });
   if (id !== undefined) return shell.out.done({ Name: name, ID: id }, id);
   if (shell.out.format === "json") await shell.out.json({ Name: name, Skipped: true });
-  const why = `${name} has skipped this run, because an earlier one has not ended (overlap: ${overlap})`;
-  shell.out.warn(noteOf(why, `See its last run: ${shell.suggest("schedule show", name)}`));
+  shell.out.warn(noteOf(skippedText(name, overlap), `See its last run: ${shell.suggest("schedule show", name)}`));
   return 1;
 }
 

@@ -1,6 +1,7 @@
 /**
  * What a repair does or would do: what runs again, and with which idempotency keys.
  */
+import { resetSentence, settledSentence } from "../../../runs/views/change-text.js";
 import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../../runs/views/repair-text.js";
 import { setAsideSentence, unlistedSentence } from "../../../runs/views/repair-text.js";
 import { hasUnlisted } from "../../../runs/views/totals.js";
@@ -27,15 +28,11 @@ export function totalsText({ Totals = [], Complete }: RunsChangedOut): string {
 }
 
 export function settleText(done: RetryOut): string {
-  const { ID, DryRun, Settled } = done;
-  // The response to a repetition does not name the step.
-  const step = Settled ? `The ${Settled.Status} ${Settled.Kind} ${Settled.Name ?? Settled.Op}` : "The step";
-  return textOf([`${step} of ${ID} ${DryRun ? "would be" : "is"} settled.`, ...effectLines(done)]);
+  return textOf([settledSentence(done), ...effectLines(done)]);
 }
 
 export function resetText(done: RetryOut, to: { from: string | undefined; version: string | undefined }): string {
-  const target = `${to.from ?? "start"}${to.version === undefined ? "" : `, in version ${to.version}`}`;
-  return textOf([`${done.ID} ${done.DryRun ? "would be" : "is"} reset to ${target}.`, ...effectLines(done)]);
+  return textOf([resetSentence(done, to), ...effectLines(done)]);
 }
 
 export function forkText(plan: RetryOut, of: { id: string; from: string | undefined }): string {
