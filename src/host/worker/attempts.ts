@@ -3,6 +3,7 @@
  *
  * They belong to a run and not to an execution: when the code of a run is replayed after a refusal, its steps continue.
  */
+import { pausesStep } from "../../../sdk/interpreter/for-code.js";
 import type { RunningData } from "../../../runs/format/run.js";
 import { restoreOf } from "../../../sdk/client/access.js";
 import type { Run } from "../../../sdk/interpreter/for-code.js";
@@ -111,7 +112,7 @@ export class Attempts {
     const ended = await new Promise<Ended>((resolve, fail) => {
       const refuse = ({ kind, problem }: Refused) => {
         const message = `The host refuses \`${kind}\` of the step: ${problem}`;
-        stream.refuse({ message }, kind === "ended" ? undefined : abort);
+        stream.refuse(new Failure(message, { code: "bad_request" }), kind === "ended" ? undefined : abort);
         if (kind === "ended") resolve({ Is: "ended" });
         return kind === "ended";
       };
@@ -195,12 +196,12 @@ function lineOf({ N, ID }: { readonly N: number; readonly ID: string }, { subjec
 /** Passes the values of one attempt to its streams in their order, as fast as there is room. */
 class Publications {
   /** Resolves when all values so far are passed on, with the error if one of them was refused. */
-  done: Promise<Failure | undefined> = Promise.resolve(undefined);
+  done: Promise<Error | undefined> = Promise.resolve(undefined);
   readonly #step: StepContext;
   readonly #place: string | undefined;
   readonly #onWeight: (change: number) => void;
   #waiting = 0;
-  #refusal: Failure | undefined;
+  #refusal: Error | undefined;
 
   constructor(step: StepContext, place: string | undefined, onWeight: (change: number) => void) {
     this.#place = place;
@@ -208,12 +209,14 @@ class Publications {
     this.#onWeight = onWeight;
   }
 
-  /** Fails the attempt with this error, unless an earlier one has done so. Another attempt would meet it again. */
+  /** Fails the attempt with this error, unless an earlier one has done so. Only a `Failure` can fail the run. */
   refuse(error: unknown, onFirst: (() => void) | undefined): void {
     if (this.#refusal !== undefined) return;
     const { message, code = "bad_request" } = writeError(error);
     const place = this.#place === undefined ? "" : ` (${this.#place})`;
-    this.#refusal = new Failure(message + place, { code, maybeDone: true });
+    const isFinal = error instanceof Failure;
+    this.#refusal = isFinal ? new Failure(message + place, { code, maybeDone: true }) : new Error(message + place);
+    if (!isFinal) pausesStep(this.#refusal);
     this.done = this.done.then(() => this.#refusal);
     onFirst?.();
   }

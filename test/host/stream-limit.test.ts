@@ -1,12 +1,9 @@
 /** A limit that workflow code exceeds is a bug, so it pauses the run. */
-import { test } from "vitest";
+import { expect, test } from "vitest";
 import { waitFor } from "../e2e/harness.js";
-import { hostedCluster, Scripted, type Code } from "../host/scripted.js";
-import { rule, useRules } from "./rule.js";
+import { hostedCluster, Scripted, type Code } from "./scripted.js";
 
-useRules();
-
-test.fails("a step of a host that publishes to a 101st stream gives its code no Failure", async () => {
+test("a step of a host that publishes to a 101st stream gives its code no Failure", async () => {
   const { cluster, host } = hostedCluster();
   const oneStep: Code = function* () {
     const retry = { attempts: 1, exhausted: "pause" };
@@ -21,5 +18,5 @@ test.fails("a step of a host that publishes to a 101st stream gives its code no 
     const { Status } = await run.get();
     return Status === "completed" || Status === "paused" ? Status : undefined;
   });
-  rule(status).toBe("paused");
+  expect(status).toBe("paused");
 });
