@@ -10,6 +10,7 @@ import { isOutcome } from "../workflow/thrown.js";
 import { limitMs } from "../values/duration.js";
 import { repairOf } from "./approval.js";
 import { CallIds } from "./call-ids.js";
+import { isAsked } from "./calls.js";
 import { callModel } from "./model.js";
 import { agentSteps } from "./names.js";
 import { modelNotes } from "./notes.js";
@@ -92,7 +93,8 @@ const parallelCallsMax = 64;
  *
  * The stream has a note instead of a tool's output above 256 KiB, while the model gets all of it. Any other chunk above
  * 512 KiB comes in pieces of the type `data-slct-piece`, with `data: { text, isLast }`. Their texts together are the
- * JSON of that chunk, and `chatHandler` joins them.
+ * JSON of that chunk, and `chatHandler` joins them. In an answer that asks for an approval, the transient chunk
+ * `data-slct-without-code` names each call of a tool without `execute`, and `chatHandler` ends that call with an error.
  *
  * **Options of `streamText`**
  *
@@ -234,7 +236,7 @@ async function askModel(p: RunContext, round: Round): Promise<ModelAnswer> {
 /** Waits for all calls even after an error, so that nothing is published after the end of the message. */
 async function answerCalls(p: RunContext, { round, answer, plan }: { round: Round; answer: ModelAnswer; plan: Plan }) {
   const { calls } = answer;
-  const hasQuestion = calls.some(({ approval }) => approval !== undefined && approval.approved === undefined);
+  const hasQuestion = calls.some(isAsked);
   // No call waits behind a question, because a page sends its decisions only when all other calls have ended.
   const beginsAll = hasQuestion && calls.length > plan.width && answer.plan !== undefined;
   const width = beginsAll ? calls.length : plan.width;

@@ -39,6 +39,11 @@ export function callsOf(step: StepResult<ToolSet>, tools: ToolSet, shownIds: rea
   });
 }
 
+/** Whether a person must decide about the call. */
+export function isAsked({ approval }: Call): boolean {
+  return approval !== undefined && approval.approved === undefined;
+}
+
 type Inputs = Pick<Call, "input" | "rawInput" | "isLossy">;
 
 /** @param waits a person decides about the call, so a deployment may change the schema before it runs */

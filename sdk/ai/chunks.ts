@@ -4,9 +4,9 @@
 import type { UIMessageChunk } from "ai";
 import { supersedes } from "../../runs/format/streams.js";
 import type { Published } from "../client.js";
-import { agentSteps, pieceType } from "./names.js";
+import { agentSteps, pieceType, withoutCodeType, type WithoutCode } from "./names.js";
 import { answerId } from "./posts.js";
-import { Progress, type Asking } from "./progress.js";
+import { Progress, withoutCode, type Asking } from "./progress.js";
 
 export type Value = Published<UIMessageChunk>;
 
@@ -82,7 +82,8 @@ export class Chunks {
    * @param step the operation that has published the value
    */
   next(value: UIMessageChunk, step = ""): UIMessageChunk | undefined {
-    const chunk = this.#joined(value);
+    const chunk =
+      value.type === withoutCodeType ? this.#endWithoutCode(value.data as WithoutCode) : this.#joined(value);
     if (chunk?.type === "tool-input-available") this.steps.set(chunk.toolCallId, step);
     if (chunk?.type === "tool-input-available" && chunk.providerExecuted) this.ofProvider.add(chunk.toolCallId);
     if (chunk?.type === "finish") this.#errorText = undefined;
@@ -117,6 +118,12 @@ export class Chunks {
     if (isLast) return JSON.parse(before + text) as UIMessageChunk;
     this.#text = before + text;
     return undefined;
+  }
+
+  /** A call that a person is asked about stays open until the answer ends. */
+  #endWithoutCode({ toolCallId, isAsked }: WithoutCode): UIMessageChunk | undefined {
+    this.#progress.lacksCode(toolCallId);
+    return isAsked ? undefined : { type: "tool-output-error", toolCallId, errorText: withoutCode };
   }
 
   #withOwnIds(chunk: UIMessageChunk): UIMessageChunk {

@@ -7,9 +7,9 @@ import { present } from "../../protocol/frozen/present.js";
 import type { StepContext } from "../workflow/context.js";
 import { Failure } from "../values/errors.js";
 import type { CallIds } from "./call-ids.js";
-import { callsOf } from "./calls.js";
+import { callsOf, isAsked } from "./calls.js";
 import { isRefusal, modelError } from "./model-errors.js";
-import { leftOutType } from "./names.js";
+import { leftOutType, withoutCodeType, type WithoutCode } from "./names.js";
 import { contextsOf, settingsOf, type AgentUsage } from "./options.js";
 import { plain } from "./plain.js";
 import { prepare, startOf, type Start } from "./preparation.js";
@@ -109,7 +109,15 @@ async function streamAnswer(
     ...(prepared && { prepared, report: reportOf(last) }),
   };
   await checkFits(step, answer, "the answer of the model");
+  for (const data of callsWithoutCode(calls))
+    await write(step, options, { type: withoutCodeType, transient: true, data });
   return answer;
+}
+
+/** A page sends its decisions only when all other calls have ended, so it must learn of those that never will. */
+function callsWithoutCode(calls: readonly Call[]): WithoutCode[] {
+  const open = calls.filter(({ isOpen, approval }) => isOpen && approval?.approved !== false);
+  return calls.some(isAsked) ? open.map((call) => ({ toolCallId: call.shownId, isAsked: isAsked(call) })) : [];
 }
 
 /** Publishes the chunks of a model call, and returns the IDs that it has shown for the tool calls. */

@@ -35,6 +35,18 @@ export const pieceType = "data-slct-piece";
 /** The type of the part that says what the model has not got of the chat. It has `data: { messageIds, toolCallIds }`. */
 export const leftOutType = "data-slct-left-out";
 
+/**
+ * The type of the transient chunk that names a call of a tool without `execute`, in an answer that asks for an approval.
+ * Its `data` is a {@link WithoutCode}.
+ */
+export const withoutCodeType = "data-slct-without-code";
+
+export interface WithoutCode {
+  readonly toolCallId: string;
+  /** This call needs an approval too. */
+  readonly isAsked: boolean;
+}
+
 /** The code of the error of a tool's step that was cancelled before it called the tool. */
 export const notBegunCode = "not_begun";
 

@@ -5,7 +5,7 @@ import type { UIMessageChunk } from "ai";
 
 type OpenCall =
   | { readonly state: "input"; readonly toolName: string }
-  | { readonly state: "running" | "denied" }
+  | { readonly state: "running" | "denied" | "without code" }
   | { readonly state: "asking"; readonly approvalId: string };
 
 /** An approval request without a response. */
@@ -15,15 +15,22 @@ export interface Asking {
 }
 
 export const stopped = "The answer has ended before this call.";
+export const withoutCode = "This call was not executed, because its tool has no code on the server.";
 const interrupted = "The answer has ended during this call. It may have had its effect.";
 
-/** Whether this text of an error only says that the answer has ended. */
-export const isOwnText = (text: string) => text === stopped || text === interrupted;
+/** Whether this text of an error is one of slct, and so has no secret. */
+export const isOwnText = (text: string) => [stopped, interrupted, withoutCode].includes(text);
 
 export class Progress {
   readonly #texts = new Set<string>();
   readonly #reasonings = new Set<string>();
   readonly #calls = new Map<string, OpenCall>();
+  readonly #withoutCode = new Set<string>();
+
+  /** Notes that an approval will not make this call execute. */
+  lacksCode(toolCallId: string): void {
+    this.#withoutCode.add(toolCallId);
+  }
 
   add(chunk: UIMessageChunk): void {
     const { type } = chunk;
@@ -31,7 +38,8 @@ export class Progress {
     else if (type === "text-end") this.#texts.delete(chunk.id);
     else if (type === "reasoning-start") this.#reasonings.add(chunk.id);
     else if (type === "reasoning-end") this.#reasonings.delete(chunk.id);
-    else if (type === "reset-step") for (const open of [this.#texts, this.#reasonings, this.#calls]) open.clear();
+    else if (type === "reset-step")
+      for (const open of [this.#texts, this.#reasonings, this.#calls, this.#withoutCode]) open.clear();
     else if (type === "tool-input-start")
       this.#calls.set(chunk.toolCallId, { state: "input", toolName: chunk.toolName });
     else if (type === "tool-input-available") this.#calls.set(chunk.toolCallId, { state: "running" });
@@ -39,7 +47,8 @@ export class Progress {
       this.#calls.set(chunk.toolCallId, { state: "asking", approvalId: chunk.approvalId });
     else if (type === "tool-approval-response") {
       const asked = this.#asking().find(({ approvalId }) => approvalId === chunk.approvalId);
-      if (asked) this.#calls.set(asked.toolCallId, { state: chunk.approved ? "running" : "denied" });
+      const approved = asked && this.#withoutCode.has(asked.toolCallId) ? "without code" : "running";
+      if (asked) this.#calls.set(asked.toolCallId, { state: chunk.approved ? approved : "denied" });
     } else if (type === "tool-input-error" || type === "tool-output-error" || type === "tool-output-denied")
       this.#calls.delete(chunk.toolCallId);
     else if (type === "tool-output-available" && chunk.preliminary !== true) this.#calls.delete(chunk.toolCallId);
@@ -48,7 +57,8 @@ export class Progress {
   /** The open approval requests, if nothing else is unfinished. */
   get blockers(): readonly Asking[] {
     const asking = this.#asking();
-    return asking.length === this.#texts.size + this.#reasonings.size + this.#calls.size ? asking : [];
+    const isBusy = [...this.#calls.values()].some(({ state }) => state !== "asking" && state !== "without code");
+    return isBusy || this.#texts.size + this.#reasonings.size > 0 ? [] : asking;
   }
 
   isRunning(toolCallId: string): boolean {
@@ -78,6 +88,8 @@ function endingsOf(toolCallId: string, call: OpenCall): UIMessageChunk[] {
       return [{ type: "tool-input-error", toolCallId, toolName: call.toolName, input: {}, errorText: stopped }];
     case "running":
       return [{ type: "tool-output-error", toolCallId, errorText: interrupted }];
+    case "without code":
+      return [{ type: "tool-output-error", toolCallId, errorText: withoutCode }];
     case "asking":
       return [
         { type: "tool-approval-response", approvalId: call.approvalId, approved: false, reason: stopped },

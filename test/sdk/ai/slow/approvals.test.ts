@@ -4,6 +4,7 @@ import { MockLanguageModelV4 } from "ai/test";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
+import { withoutCode } from "../../../../sdk/ai/progress.js";
 import type { Client } from "../../../../sdk/client.js";
 import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
@@ -33,6 +34,7 @@ function shop(...answers: Part[][]) {
   const tools = {
     refund: tool({ inputSchema, execute: ({ amount }) => executed.push(`refund ${amount}`) }),
     look: tool({ inputSchema, execute: () => executed.push("look") }),
+    pick: tool({ inputSchema }),
     slow: tool({ inputSchema, execute: () => slowEnded.then(() => executed.push("slow")) }),
   };
   const cluster = createTestCluster({ alwaysReplay: true });
@@ -218,4 +220,31 @@ test("no call waits behind a question, and a deployment may change the options m
   await page.addToolApprovalResponse(await questionOn(page));
   await until(() => expect([page.status, partsOf(page).at(-1)]).toEqual(["ready", "Done."]));
   expect(executed).toEqual(["look", "look", "refund 5"]);
+});
+
+test.for([
+  ["addToolApprovalResponse", "no approval"],
+  ["decide", "no approval"],
+  ["addToolApprovalResponse", "its own approval"],
+  ["decide", "its own approval"],
+] as const)("with %s, a call of a tool without execute and with %s does not hold the page", async ([way, kind]) => {
+  const { cluster, executed, options, open } = shop([call("call_1", "pick", {}), refund(5)]);
+  if (kind === "its own approval") options.toolApproval = { ...toolApproval, pick: "user-approval" };
+  const page = await open();
+  await page.sendMessage({ text: "Refund" });
+  for (let left = kind === "no approval" ? 1 : 2; left > 0; left--) {
+    const decision = await questionOn(page);
+    await (way === "decide" ? page.durable.decide(page, decision) : page.addToolApprovalResponse(decision));
+    await until(() => {
+      const part = page.lastMessage?.parts.filter(isToolUIPart).find(({ approval }) => approval?.id === decision.id);
+      expect([part?.state === "approval-requested", page.status]).toEqual([false, "ready"]);
+    });
+  }
+  const ends = () => page.lastMessage?.parts.filter(isToolUIPart).map(({ state, errorText }) => errorText ?? state);
+  await until(() => expect(ends()).toEqual([withoutCode, "output-available"]));
+  await until(() => expect(page.status).toBe("ready"));
+
+  await page.sendMessage({ text: "Thanks" });
+  await cluster.untilQuiescent();
+  expect([executed, page.error]).toEqual([["refund 5"], undefined]);
 });
