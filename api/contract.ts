@@ -3,6 +3,7 @@
  *
  * tools/reference/openapi/ generates that file from these types, their comments, and the rows of the routes.
  */
+import type { HealthOut } from "../protocol/health.js";
 import type * as holds from "../protocol/holds.js";
 import type * as requests from "../protocol/requests.js";
 import type * as runRequests from "../protocol/run-requests.js";
@@ -144,6 +145,7 @@ export interface Responses {
   readonly Node: responses.NodeOut;
   readonly Alarm: responses.AlarmOut;
   readonly Cluster: responses.ClusterOut;
+  readonly Health: HealthOut;
   readonly Holds: holds.HoldsOut;
   readonly Member: { readonly ID: string; readonly Peer: string; readonly API: string };
   readonly MemberRemoved: { readonly ID: string; readonly Removed: boolean };

@@ -1,6 +1,7 @@
 /** The frame of the console: the side bar, the state of the connection, and the view that the address names. */
 import { render, type ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/hooks";
+import { holdText } from "../protocol/holds.js";
 import type { TokenOut } from "../protocol/inspection.js";
 import { pace, refresh, useLive, type Get } from "./data/live.js";
 import { route } from "./data/route.js";
@@ -17,7 +18,7 @@ import { ChannelView } from "./views/channel.js";
 import { Channels } from "./views/channels.js";
 import { SignIn } from "./views/doors.js";
 import { WhoWaits } from "./views/graph.js";
-import { Overview } from "./views/overview.js";
+import { Overview, sentence } from "./views/overview.js";
 import { Playground } from "./views/playground.js";
 import { StateView } from "./views/state.js";
 import { States } from "./views/states.js";
@@ -78,10 +79,23 @@ function Frame({ lostAt }: { lostAt: number | false }) {
             {warning}
           </p>
         )}
+        {view !== "overview" && <Trouble />}
         <View key={`${view}/${name}`} view={view} name={name} />
         <Overlay />
       </main>
     </Summary.Provider>
+  );
+}
+
+/** What is wrong with the nodes, and what is held, shows on every page. */
+function Trouble() {
+  const { problems, holds } = useSummary();
+  const texts = [...problems.map(sentence), ...holds.map(holdText)];
+  if (texts.length === 0) return null;
+  return (
+    <p class="banner" role="alert">
+      {texts[0]} {texts.length > 1 && `And ${texts.length - 1} more.`} <a href="#/overview">See the overview</a>
+    </p>
   );
 }
 
@@ -92,6 +106,8 @@ function View({ view, name }: { view: string; name: string }) {
     question.set(undefined);
     scrollTo(0, 0);
   }, []);
+  if (view !== "overview" && scopes().length === 0)
+    return <Head title="You may read no runs here" text="Ask for the right read, or sign in with another token." />;
   const Content = views.get(view);
   return Content && !error ? <Content name={name} /> : <Head title="This page cannot be shown" text={error?.message} />;
 }

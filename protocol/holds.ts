@@ -54,3 +54,15 @@ export function releaseCommand(scope: string): string {
   if (scope === "") return "slct release --cluster";
   return `slct release ${scope.endsWith("/") ? "" : "--namespace "}${scope.slice(0, -1)}`;
 }
+
+/**
+ * What the release of `scope` has done.
+ * @param holds the holds after the release
+ * @returns `left` are the holds around the scope and within it. `isStillHeld` if one is around it
+ */
+export function releaseOutcome(scope: string, wasHeld: boolean, holds: readonly HoldOut[]) {
+  const isStillHeld = holdAt(holds, scope) !== undefined;
+  const done = wasHeld ? `the hold of ${scopeText(scope)} has ended` : `${scopeText(scope)} has no hold of its own`;
+  const left = holds.filter(({ Scope }) => scope.startsWith(Scope) || Scope.startsWith(scope));
+  return { text: isStillHeld ? `${done}, but its runs still wait` : done, isStillHeld, left };
+}

@@ -2,6 +2,7 @@
  * Requests of operators, monitoring and load balancers.
  */
 import { SlctError } from "../../protocol/errors.js";
+import { problemsOf, type HealthOut } from "../../protocol/health.js";
 import { json } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { openapi } from "../contract.js";
@@ -11,6 +12,13 @@ export async function getCluster({ api }: Exchange): Promise<Reply> {
   const { node } = api;
   const cluster = clusterOut(await node.cluster());
   return json(200, { ...cluster, ...(node.holds.length > 0 && { Holds: node.holds }) }, node.appliedIndex);
+}
+
+/** Every token may learn that the cluster is unwell, because its runs depend on that. */
+export async function getClusterHealth({ api, caller }: Exchange): Promise<Reply> {
+  const node = api.unguardedNode ?? api.node;
+  const Problems = problemsOf(clusterOut(await node.cluster()), { isBrief: caller?.rights.admin === false });
+  return json(200, { Problems } satisfies HealthOut, node.appliedIndex);
 }
 
 /**

@@ -5,7 +5,7 @@ import { beginHold, endHold, getHolds } from "../handlers/holds.js";
 import { readBackup } from "../handlers/backup.js";
 import { changeConfig, getConfig } from "../handlers/config.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "../handlers/members.js";
-import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.js";
+import { getCluster, getClusterHealth, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.js";
 import { bodyErrors, read, type Rows } from "./route.js";
 
 export const clusterRoutes: Rows = {
@@ -17,6 +17,12 @@ export const clusterRoutes: Rows = {
     description: [
       "The response shows each node as the responding node saw it `LagMs` ago. You can retry all routes of the cluster. While one change of the nodes is not committed, another one gets 409 `busy`.",
     ],
+  },
+  "GET /cluster/health": {
+    right: "token",
+    handler: getClusterHealth,
+    summary: "List what is wrong with the nodes, as this node sees them. It needs no leader.",
+    responses: { 200: "Health" },
   },
   "POST /cluster/members": {
     right: "admin",

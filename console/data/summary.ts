@@ -1,13 +1,16 @@
-/** Counts by status, and what all views know of the cluster: the findings. */
+/** Counts by status, and what all views know of the cluster: its health, its holds and the findings. */
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { CountsOut, Status } from "../../protocol/responses.js";
+import type { HealthOut } from "../../protocol/health.js";
+import type { HoldsOut } from "../../protocol/holds.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { scopesOf } from "../../protocol/frozen/names.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
 import { pace, readList, useLive, type Get } from "./live.js";
 import { looksLikeRun } from "./route.js";
 import { scopes, settings } from "./session.js";
+import { thingsOf } from "./things.js";
 
 export const statuses = ["waiting", "pending", "running", "paused", "failed", "done"] as const;
 
@@ -67,19 +70,6 @@ export async function readCounts(get: Get, { prefix, label }: { prefix?: string;
 /** The other kinds are about the code or the workers of a run. */
 export const isAboutWait = (kind: FindingOut["Kind"]) => kind === "circle" || kind === "orphan" || kind === "full";
 
-/** A finding that stands for all of its `Members`. */
-function fold(findings: FindingOut[]): FindingOut[] {
-  const likeness = ({ Kind, Error = "", Chan = Error }: FindingOut, n: number) => {
-    if (Kind === "circle" || Kind === "full" || Kind === "returned") return n;
-    return Kind + (Kind === "no_worker" || Kind === "no_version" ? Error : Chan.replace(/[\da-f]*\d[\da-f]*/g, ""));
-  };
-  const groups = Map.groupBy(
-    findings.toSorted((a, b) => a.Since - b.Since),
-    likeness,
-  );
-  return [...groups.values()].map((all) => ({ ...all[0]!, Members: all.flatMap(({ Members }) => Members) }));
-}
-
 export function useNewSummary() {
   const [pages, setPages] = useState(2);
   const source = { path: "/findings", member: "Findings", query: { older: settings["older"] }, limit: 1000 * pages };
@@ -87,13 +77,21 @@ export function useNewSummary() {
   const { stuck = [], failed = [] } = Object.groupBy(findings.data?.items ?? [], ({ Ended, Members }) =>
     Ended && Members.every(looksLikeRun) ? "failed" : "stuck",
   );
-  const things = fold(stuck);
-  const failures = fold(failed);
+  const health = useLive((get) => get<HealthOut>("/cluster/health"), pace.steady);
+  const holds = useLive((get) => get<HoldsOut>("/hold"), pace.steady).data?.Holds ?? [];
+  const problems = health.data?.Problems ?? [];
+  // A hold stands for the runs that it holds.
+  const things = thingsOf(stuck.filter(({ Kind }) => Kind !== "held"));
+  const failures = thingsOf(failed);
   return {
     findings,
     things,
     failures,
-    needs: things.length + failures.length,
+    problems,
+    holds,
+    /** False while a read has no response. Then nothing may be called calm. */
+    isKnown: [health, findings].every(({ data, error }) => data && !error),
+    needs: problems.length + holds.length + things.length + failures.length,
     pages,
     lookFurther: () => setPages(4 * pages),
   };

@@ -5,12 +5,13 @@ import { backupText } from "../../protocol/backup.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, looksLikeRun, runOrStateUrl, runsUrl } from "../data/route.js";
-import { mayWrite, rights } from "../data/session.js";
+import { mayWrite, rights, scopes } from "../data/session.js";
 import { readCounts, readRunCounts, runFilters, useSummary } from "../data/summary.js";
 import { Bars } from "../parts/bars.js";
+import { askToHold, HoldLine } from "../parts/holds.js";
 import { Icon } from "../parts/icon.js";
 import { Channel, Nobody, StateLink, WaitLine } from "../parts/names.js";
-import { Head, Link, Progress, Section } from "../parts/page.js";
+import { Button, Head, Link, Progress, Section } from "../parts/page.js";
 import { Coverage, glyphOf, Strip } from "../parts/status.js";
 import { Table, type Columns } from "../parts/table.js";
 import { Age, count, hourMs, minuteMs, number } from "../parts/time.js";
@@ -22,14 +23,13 @@ const failuresMax = 5;
 const namesMax = 3;
 
 export function Overview() {
-  const { findings, things, failures } = useSummary();
+  const { findings, needs, isKnown } = useSummary();
   const counts = useLive((get) => readCounts(get), pace.steady);
   const runs = useLive((get) => readRunCounts(get), pace.steady);
   const cluster = useLive((get) => get<ClusterOut>("/cluster"), rights.get()?.Admin ? pace.slow : pace.off).data;
   const nodes = cluster?.Nodes;
   const { next } = useTimers(3);
-  const troubles = nodes?.flatMap(troublesOf) ?? [];
-  const needs = useSummary().needs + troubles.length;
+  const mayRead = scopes().length > 0;
   const isNew = counts.data?.total === 0 && mayWrite("");
   // The getting-started steps stay after the first run appears, because the user still needs the later ones.
   const wasNew = (useRef(false).current ||= isNew);
@@ -38,34 +38,29 @@ export function Overview() {
     : findings.data?.rest.length
       ? "Nothing found so far"
       : "Nothing needs you";
-  const title = needs > 0 ? count(needs, "thing needs you", "things need you") : calm;
+  const quiet = isKnown && mayRead ? calm : "Overview";
+  const title = needs > 0 ? count(needs, "thing needs you", "things need you") : quiet;
   const started = counts.data?.minutes.map(({ At, Started }) => [At, Started] as const) ?? [];
   return (
     <>
       <Head
-        title={findings.data ? title : "Overview"}
+        title={title}
         text={
           isNew
             ? "Three lines, in any terminal. This page follows along."
             : "Waiting is normal. Only what is stuck or has failed unexpectedly appears here."
         }
-      />
-      <div class="box stuck">
-        {troubles.map((text) => (
-          <p class="finding bad">{text}</p>
-        ))}
-        {things.slice(0, thingsMax).map(finding)}
-        {things.length > thingsMax && <p class="finding">The command slct findings lists the others.</p>}
-      </div>
-      <Coverage />
-      {failures.length > 0 && (
-        <Section title="Failed runs" more={<Link text="All failed runs" to={runsUrl({ status: "failed" })} />}>
-          <div class="box">{failures.slice(-failuresMax).reverse().map(finding)}</div>
-        </Section>
-      )}
+      >
+        {rights.get()?.Write.length !== 0 && <Button text="Hold…" run={askToHold} />}
+      </Head>
+      <Needs />
       {wasNew && <FirstSteps />}
       <Section title="Runs" more={<Link text="All runs" to="#/runs" />}>
-        {runs.error?.status ? <Progress of={runs} /> : <Strip of={runFilters} counts={runs.data} urlOf={runsUrl} />}
+        {runs.error?.status ? (
+          <Progress of={runs} />
+        ) : (
+          <Strip of={runFilters} counts={mayRead ? runs.data : undefined} urlOf={runsUrl} />
+        )}
       </Section>
       <div class="columns">
         {started.length > 0 && (
@@ -87,10 +82,39 @@ export function Overview() {
   );
 }
 
-const troublesOf = ({ ID, Reachable, Alarms }: NodeOut) =>
-  Reachable
-    ? Alarms.map(({ Kind, About }) => `Node ${ID} has the alarm ${Kind}: ${About}`)
-    : `Node ${ID} does not respond.`;
+function Needs() {
+  const { things, failures, problems, holds } = useSummary();
+  return (
+    <>
+      <div class="box stuck">
+        {problems.map((text) => (
+          <p class="finding bad">{sentence(text)}</p>
+        ))}
+        {holds.map((hold) => (
+          <HoldLine hold={hold} />
+        ))}
+        {things.slice(0, thingsMax).map(finding)}
+        <More count={things.length - thingsMax} />
+      </div>
+      <Coverage />
+      {failures.length > 0 && (
+        <Section title="Failed runs" more={<Link text="All failed runs" to={runsUrl({ status: "failed" })} />}>
+          <div class="box">
+            {failures.slice(-failuresMax).reverse().map(finding)}
+            <More count={failures.length - failuresMax} />
+          </div>
+        </Section>
+      )}
+    </>
+  );
+}
+
+/** A sentence that begins with the ID of a node keeps its spelling. */
+export const sentence = (problem: string) =>
+  `${problem.replace(/^(there|a) /, (word) => word[0]!.toUpperCase() + word.slice(1))}.`;
+
+const More = ({ count }: { count: number }) =>
+  count > 0 && <p class="finding">{number(count)} more. The command slct findings lists them all.</p>;
 
 const nodeColumns: Columns<NodeOut> = {
   Node: ({ ID }) => ID,

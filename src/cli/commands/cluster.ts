@@ -9,7 +9,8 @@ import { bench } from "../bench.js";
 import { isPassing, Unfinished } from "../errors.js";
 import { confirm } from "../input.js";
 import { act, show, type Shell } from "../shell.js";
-import { problemsOf, statusText } from "../status.js";
+import { problemsOf } from "../../../protocol/health.js";
+import { statusText } from "../status.js";
 import { addBackup } from "./backups.js";
 
 /** The time for a change of the members or the leader. It may have to wait for an election. */

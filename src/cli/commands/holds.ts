@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { splitId } from "../../../protocol/frozen/names.js";
-import { holdText, releaseCommand, scopeText, type HoldOut } from "../../../protocol/holds.js";
+import { holdText, releaseCommand, releaseOutcome, type HoldOut } from "../../../protocol/holds.js";
 import { isWorkflowName } from "../../../protocol/names.js";
 import { Stopped, UsageError, exits } from "../errors.js";
 import { act, type Shell } from "../shell.js";
@@ -32,11 +32,9 @@ export function addHolds(program: Command): void {
 async function release({ client, out, signal }: Shell, scope: string): Promise<void> {
   const wasHeld = (await client.listHolds({ signal })).some(({ Scope }) => Scope === scope);
   const holds = await client.release(scope, { signal });
-  const isWider = ({ Scope }: HoldOut) => scope.startsWith(Scope);
-  const left = holdLines(holds.filter((hold) => isWider(hold) || hold.Scope.startsWith(scope)));
-  const done = wasHeld ? `the hold of ${scopeText(scope)} has ended` : `${scopeText(scope)} has no hold of its own`;
-  if (holds.some(isWider)) throw new Stopped(exits.conflict, `${done}, but its runs still wait`, left.join("\n"));
-  await out.done({ Holds: holds }, scope, [done, ...left].join("\n"));
+  const { text, isStillHeld, left } = releaseOutcome(scope, wasHeld, holds);
+  if (isStillHeld) throw new Stopped(exits.conflict, text, holdLines(left).join("\n"));
+  await out.done({ Holds: holds }, scope, [text, ...holdLines(left)].join("\n"));
 }
 
 /** One line for each hold, with the command that ends it. */

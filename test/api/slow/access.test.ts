@@ -143,6 +143,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /channel/:chan/close": ["/channel/NAME/close", writers],
   "GET /events": ["/events?prefix=NAME", readers],
   "GET /cluster": ["/cluster", ["admin"]],
+  "GET /cluster/health": ["/cluster/health", everybody],
   "POST /cluster/members": ["/cluster/members", ["admin"], { ID: "n9", Peer: "a:1", API: "http://a:2" }],
   "PUT /cluster/members/:node": ["/cluster/members/n9", ["admin"], { Peer: "a:1", API: "http://a:2" }],
   "DELETE /cluster/members/:node": ["/cluster/members/n9", ["admin"]],

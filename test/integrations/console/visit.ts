@@ -6,12 +6,12 @@ import { createClient } from "../../../sdk/client.js";
 import { chromiumPath } from "../clients/chromium.js";
 import { ProcessCluster } from "../../e2e/harness.js";
 
-export function withConsole(flags: () => readonly string[] = () => []) {
+export function withConsole(flags: () => readonly string[] = () => [], nodes = 1) {
   let cluster: ProcessCluster;
   let browser: Browser;
   let context: BrowserContext;
   beforeAll(async () => {
-    cluster = await ProcessCluster.open(1, flags());
+    cluster = await ProcessCluster.open(nodes, flags());
     const args = ["--disable-gpu", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
     browser = await chromium.launch({ executablePath: chromiumPath, args });
     context = await browser.newContext();
