@@ -11,6 +11,7 @@ import type * as responses from "../protocol/responses.js";
 import type * as config from "../protocol/config.js";
 import type { DefinitionsOut } from "../protocol/definitions.js";
 import type { LimitsOut } from "../protocol/limits.js";
+import type { SignInOut } from "../protocol/sign-in.js";
 import type * as inspection from "../protocol/inspection.js";
 import type * as values from "../protocol/large-values.js";
 import type * as runs from "../protocol/runs.js";
@@ -181,6 +182,7 @@ export interface Responses {
   readonly Workers: runs.WorkersOut;
   readonly Queues: runs.QueuesOut;
   readonly Token: inspection.TokenOut;
+  readonly SignIn: SignInOut;
 
   readonly Run: runs.RunOut;
   readonly RunError: runs.ErrorOut;

@@ -68,7 +68,7 @@ export const problems = {
     status: 401,
     title: "Credentials are missing or wrong",
     meaning:
-      "The cluster has [tokens](../security.md#tokens), and yours is missing or unknown. A callback handler of the SDK responds with this code to a call without a valid signature.",
+      "The cluster has [tokens](../security.md#tokens), and yours is missing or unknown, or your [sign-in](../sign-in.md) has expired. A callback handler of the SDK responds with this code to a call without a valid signature.",
     remedy: "Check the token, or the secret of the handler.",
   },
   forbidden: {
@@ -218,6 +218,13 @@ export const problems = {
     meaning:
       "The store for [large values](runs.md#large-values) is down, is full or refuses the request, the nodes do not share it, or the cluster has none.",
     remedy: "Repair what `detail` names, and try again after `Retry-After`.",
+  },
+  no_issuer: {
+    status: 503,
+    title: "The issuer cannot be used",
+    meaning:
+      "The node lacks the key of your ID token, and cannot fetch it from the [issuer](../sign-in.md#when-the-issuer-is-down). Tokens of programs never get this code.",
+    remedy: "Try again after `Retry-After`, or use a token of the tokens file.",
   },
   timeout: {
     status: 504,

@@ -30,6 +30,10 @@ export class HttpRefusal extends Error {
   }
 }
 
+export function unauthorized(why: string): HttpRefusal {
+  return new HttpRefusal(401, "unauthorized", why, { "WWW-Authenticate": "Bearer" });
+}
+
 /** A refusal that the host's thread or another node has made, with the headers that belong to its status. */
 export function refusalOf(status: number, code: ErrorCode, message: string): HttpRefusal {
   return new HttpRefusal(status, code, message, {

@@ -27,6 +27,8 @@ export async function serve(api: Api, req: Asked, res: Outlet): Promise<void> {
   try {
     const stranger = api.pages.check(req, route.changes);
     const isChange = route.changes || !readers.has(method);
+    const verifying = api.access.verify(req, route.right);
+    if (verifying) await verifying;
     const caller = api.access.callerOf(req, route.right, isChange);
     // The page of another site has no token, and learns nothing from a probe.
     if (stranger !== undefined && caller === undefined && !probes.has(route.path)) await api.pages.checkName(stranger);
@@ -71,6 +73,7 @@ function watchWait(exchange: Exchange, fail: (error: unknown) => void): (() => v
  */
 export async function admitUpgrade(api: Api, req: Asked): Promise<void> {
   const stranger = api.pages.check(req, true);
+  await api.access.verify(req, "heartbeat");
   const caller = api.access.callerOf(req, "heartbeat", false);
   if (stranger !== undefined && caller === undefined) await api.pages.checkName(stranger);
   if (sendsAway(api)) throw new SlctError("no_leader", "This node is not ready. Connect to another node.");

@@ -5,7 +5,7 @@ import { holdText } from "../protocol/holds.js";
 import type { TokenOut } from "../protocol/inspection.js";
 import { pace, refresh, useLive, type Get } from "./data/live.js";
 import { route } from "./data/route.js";
-import { client, logIndex, rights, scopes, signIn } from "./data/session.js";
+import { client, logIndex, needsSignIn, rights, scopes, signIn } from "./data/session.js";
 import { Summary, useNewSummary, useSummary } from "./data/summary.js";
 import { menu, onKey, showKeys } from "./keys.js";
 import { Overlay, question } from "./parts/dialog.js";
@@ -56,7 +56,7 @@ function Console() {
     const timer = setInterval(() => now.set(Date.now()), 1000);
     return () => clearInterval(timer);
   }, [isLost]);
-  if (live.error?.status === 401) return <SignIn />;
+  if (live.error && needsSignIn(live.error)) return <SignIn refusal={live.error} />;
   return live.data ? <Frame lostAt={isLost && live.data} /> : <Progress of={live} />;
 }
 

@@ -35,6 +35,7 @@ export const errorCodes = [
   "overloaded",
   "no_leader",
   "no_store",
+  "no_issuer",
   "timeout",
   "compacted",
   "internal",

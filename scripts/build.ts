@@ -14,6 +14,7 @@ const root = join(import.meta.dirname, "..");
 const product = [
   "api",
   "cluster",
+  "login",
   "migrations",
   "protocol",
   "raft",

@@ -32,7 +32,7 @@ describe("the tokens file", () => {
     ["write \u200border/", { write: ["\u200border/"] }, "invisible"],
   ])("%s is reported, and gives no more than was meant", ([written, rights, problem]) => {
     const { value, problems } = readTokens([`# teams\nshop ${written} ${hash}\n`]);
-    expect(value).toEqual([{ name: "shop", hash, rights: { ...none, ...rights } }]);
+    expect(value.tokens).toEqual([{ name: "shop", hash, rights: { ...none, ...rights } }]);
     expect(problems).toEqual([expect.stringMatching(/^line 2: /)]);
     expect(problems[0]).toContain(problem);
   });
@@ -50,11 +50,14 @@ describe("the tokens file", () => {
       `user-${other}`,
     ];
     const { value, problems } = readTokens([`shop write ${write.join(" ")} ${hash} # was admin`]);
-    expect([value, problems]).toEqual([[{ name: "shop", hash, rights: { ...none, write } }], []]);
+    expect([value.tokens, problems]).toEqual([[{ name: "shop", hash, rights: { ...none, write } }], []]);
   });
 
   test("a hash in a remark is no token, and one hash for two names is reported", () => {
-    expect(readTokens([`shop admin ${hash} # ${other}`])).toMatchObject({ value: [{ hash }], problems: { length: 1 } });
+    expect(readTokens([`shop admin ${hash} # ${other}`])).toMatchObject({
+      value: { tokens: [{ hash }] },
+      problems: { length: 1 },
+    });
     expect(readTokens([`a metrics ${hash}\nb admin ${hash}`]).problems).toEqual([
       expect.stringContaining("same token"),
     ]);
@@ -77,7 +80,7 @@ describe("the tokens file", () => {
     const prefix = fc.array(fc.constantFrom(...pieces), { maxLength: 4 }).map((parts) => parts.join(""));
     const isReadBack = (write: string[]) => {
       const rights = { ...none, write };
-      const expected = { value: [{ name: "a", hash, rights }], problems: [] };
+      const expected = { value: { tokens: [{ name: "a", hash, rights }] }, problems: [] };
       expect(readTokens([`a ${writeRights(rights)} ${hash}`])).toEqual(expected);
     };
     await fc.assert(fc.property(fc.array(prefix, { maxLength: 3 }), isReadBack), { seed: 1, numRuns: 2000 });

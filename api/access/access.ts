@@ -4,10 +4,12 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Node } from "../../cluster/node.js";
+import { unauthorized } from "../problem.js";
 import { beyond } from "./budget.js";
 import { GuardedNode } from "./guarded-node.js";
 import { checkRight, type NarrowRight } from "./rights.js";
-import { unauthorized, type TokenList } from "./token-list.js";
+import type { SignInSettings } from "./sign-in.js";
+import type { TokenList } from "./token-list.js";
 import type { Rights, Token } from "./tokens.js";
 
 /**
@@ -20,7 +22,7 @@ import type { Rights, Token } from "./tokens.js";
 export type Right = "open" | "token" | "names" | "heartbeat" | "metrics" | "admin";
 
 export interface Caller {
-  /** The name of the token. */
+  /** The name of the token, or of the person who has signed in. */
   readonly name: string;
   readonly rights: Rights;
   readonly node: Node;
@@ -44,6 +46,19 @@ export class Access {
   constructor(node: Node, tokens: TokenList) {
     this.#node = node;
     this.#tokens = tokens;
+  }
+
+  /** How people sign in. Undefined if they cannot. */
+  get signIn(): SignInSettings | undefined {
+    return this.#tokens.people?.settings;
+  }
+
+  /**
+   * Verifies the ID token of a person, if this node sees it for the first time. It must precede {@link callerOf}.
+   * @returns undefined if there is nothing to wait for
+   */
+  verify(req: Pick<IncomingMessage, "headers">, right: Right): Promise<void> | undefined {
+    return right === "open" || this.signIn === undefined ? undefined : this.#tokens.verify(bearerOf(req) ?? "");
   }
 
   /**

@@ -23,9 +23,15 @@ export function checkRead(
 }
 
 /** @throws SlctError `forbidden` if the command names something that the token may not write */
-export function checkCommand({ name, rights }: Token, command: Command): void {
+export function checkCommand({ name, rights, isPerson }: Token, command: Command): void {
   if (rights.admin) return;
   checkNames(rights.write, namesIn(command), `${name} may not write`);
+  // A callback acts with the rights of its setter for days, and a node knows those of a person only during a sign-in.
+  if (isPerson && hasCallback(command))
+    throw new SlctError(
+      "forbidden",
+      `${name} may not set a callback: that needs the token of a program, or the right admin.`,
+    );
   // A select can do without names, but it still writes an entry to the log.
   if (rights.write.length === 0) throw new SlctError("forbidden", `The token ${name} has no right write.`);
 }

@@ -1,32 +1,52 @@
 /**
- * The tokens that are valid now. Without a list everybody may do everything.
+ * The tokens that are valid now: those of the file, and those of people who have signed in.
+ * Without a list everybody may do everything.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import type { State } from "../../select/types.js";
-import { HttpRefusal } from "../problem.js";
+import { unauthorized } from "../problem.js";
 import { Budget, beyond } from "./budget.js";
 import { checkedTakes } from "./definitions.js";
+import { isJwt } from "./id-token.js";
+import type { KeysOptions } from "./issuer-keys.js";
+import { People } from "./people.js";
 import { checkCommand, checkRead, createdBy, isStart, signCallbacks } from "./rights.js";
+import type { SignIn } from "./sign-in.js";
 import { hashOf, type Token } from "./tokens.js";
+
+const noIssuer =
+  "This token is not known here. Nobody can sign in at this node, because its tokens file names no issuer.";
 
 export class TokenList {
   #byHash: ReadonlyMap<string, Token> | undefined;
   #byName: ReadonlyMap<string, Token> = new Map();
-  /** The valid tokens that clients have sent, so that they need not be hashed again. */
+  /** The valid tokens of the file that clients have sent, so that they need not be hashed again. */
   readonly #byText = new Map<string, Token>();
   /** Budgets are kept by name, so a token that is replaced, or gets other rights, keeps what it has used. */
   readonly #budgets = new Map<string, Budget>();
   /** These functions are called after every change of the list. Each request that waits has one. */
   readonly listeners = new Set<() => void>();
+  readonly #keysOptions: KeysOptions;
+  #people: People | undefined;
+
+  constructor(keysOptions: KeysOptions = {}) {
+    this.#keysOptions = keysOptions;
+  }
+
+  /** Undefined if the file names no issuer. */
+  get people(): Pick<People, "settings" | "origins"> | undefined {
+    return this.#people;
+  }
 
   get isGiven(): boolean {
     return this.#byHash !== undefined;
   }
 
   /** Sets or replaces the list. A token that is gone is refused from then on, even in its open requests. */
-  use(tokens: readonly Token[]): void {
+  use(tokens: readonly Token[], signIn?: SignIn): void {
     this.#byText.clear();
     const before = this.#byHash;
     const isSame = (one: Token, other?: Token) => JSON.stringify(one) === JSON.stringify(other);
@@ -37,25 +57,53 @@ export class TokenList {
       }),
     );
     this.#byName = new Map(tokens.map((token) => [token.name, token]));
-    for (const name of this.#budgets.keys()) if (!this.#byName.has(name)) this.#budgets.delete(name);
+    if (!isDeepStrictEqual(signIn?.settings, this.#people?.settings)) {
+      this.#people?.close();
+      this.#people = signIn && new People(signIn, () => this.#onChange(), this.#keysOptions);
+    }
+    if (signIn) this.#people?.useGroups(signIn.groups);
+    this.#onChange();
+  }
+
+  #onChange(): void {
+    const people = this.#people?.names();
+    for (const name of this.#budgets.keys())
+      if (!this.#byName.has(name) && !people?.has(name)) this.#budgets.delete(name);
     for (const listener of [...this.listeners]) listener();
+  }
+
+  /**
+   * Makes an ID token known to {@link find}.
+   * @returns undefined if there is nothing to verify. So the token of a program never waits for the issuer
+   */
+  verify(text: string): Promise<void> | undefined {
+    if (this.#people === undefined || this.#byText.has(text) || !isJwt(text)) return undefined;
+    const hash = hashOf(text);
+    return this.has(hash) ? undefined : this.#people.verify(text, hash);
   }
 
   /** @param text what a client has sent. @throws HttpRefusal 401 */
   find(text: string): Token {
-    let token = this.#byText.get(text);
-    if (token === undefined) this.#byText.set(text, (token = this.withHash(hashOf(text))));
+    const known = this.#byText.get(text);
+    if (known !== undefined) return known;
+    const hash = hashOf(text);
+    if (!this.has(hash)) {
+      const isForIssuer = isJwt(text) && this.#people === undefined;
+      throw unauthorized(isForIssuer ? noIssuer : "This token is not known here.");
+    }
+    const token = this.withHash(hash);
+    if (!token.isPerson) this.#byText.set(text, token);
     return token;
   }
 
   has(hash: string): boolean {
-    return this.#byHash?.has(hash) === true;
+    return this.#byHash?.has(hash) === true || this.#people?.find(hash) !== undefined;
   }
 
-  /** @throws HttpRefusal 401 */
+  /** @param hash that of a token which was valid earlier. @throws HttpRefusal 401 */
   withHash(hash: string): Token {
-    const token = this.#byHash?.get(hash);
-    if (token === undefined) throw unauthorized("This token is not known here.");
+    const token = this.#byHash?.get(hash) ?? this.#people?.find(hash);
+    if (token === undefined) throw unauthorized("This token has expired, or is no longer known here.");
     return token;
   }
 
@@ -95,8 +143,4 @@ export class TokenList {
     if (token === undefined) throw new SlctError("forbidden", `The token ${by}, which has set the callback, is gone.`);
     return token;
   }
-}
-
-export function unauthorized(why: string): HttpRefusal {
-  return new HttpRefusal(401, "unauthorized", why, { "WWW-Authenticate": "Bearer" });
 }

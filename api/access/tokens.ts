@@ -8,6 +8,7 @@
  * desk    signal order/ read order/         fcde2b2edba56bf4…
  * grafana metrics                           60303ae22b998861…
  * ```
+ * sign-in.ts reads the lines about people.
  */
 import { hash as digest } from "node:crypto";
 import { memberIdPattern } from "../wire/addresses.js";
@@ -37,13 +38,15 @@ export interface Token {
   readonly rights: Rights;
   /** SHA-256 of its text, in hex. */
   readonly hash: string;
+  /** It is the ID token of a person (people.ts), and has no line in the file. */
+  readonly isPerson?: true;
 }
 
 /**
  * Receives each slip in the file that a node tolerates. The token then has no more rights than its writer can have
  * meant.
  */
-type OnSlip = (text: string) => void;
+export type OnSlip = (text: string) => void;
 
 const hashPattern = /^[0-9a-f]{64}$/i;
 /** The SHA-256 at the end of a line, also with the name of the next line joined to it. */
@@ -57,9 +60,10 @@ export function parseTokens(text: string, onSlip: OnSlip = () => undefined): Tok
   const tokens: Token[] = [];
   const rightsByName = new Map<string, string>();
   const nameByHash = new Map<string, string>();
-  for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
-    const words = line.replace(/^\ufeff/, "").match(/\S+/g) ?? [];
-    if (words.length === 0 || words[0]?.startsWith("#") === true) continue;
+  const lines = wordsByLine(text);
+  for (const [at, words] of lines.entries()) {
+    const [first = "#"] = words;
+    if (first.startsWith("#") || isSignInWord(first)) continue;
     const report = (slip: string) => onSlip(`line ${at + 1}: ${slip}`);
     try {
       const token = parseLine(words, report);
@@ -77,9 +81,19 @@ export function parseTokens(text: string, onSlip: OnSlip = () => undefined): Tok
     }
   }
   // An editor may have emptied the file before it writes it.
-  if (tokens.length + problems.length === 0) problems.push("there is no token");
+  if (tokens.length + problems.length === 0 && !lines.some(([first = ""]) => isSignInWord(first)))
+    problems.push("there is no token");
   if (problems.length > 0) throw new Error(problems.join("\n"));
   return tokens;
+}
+
+export function wordsByLine(text: string): string[][] {
+  return text.split(/\r\n?|\n/).map((line) => line.replace(/^\ufeff/, "").match(/\S+/g) ?? []);
+}
+
+/** Whether a line that begins with this word is about people. The name of a token has no colon. */
+export function isSignInWord(word: string): boolean {
+  return /^(oidc|group):/.test(word);
 }
 
 function parseLine([name = "", ...words]: readonly string[], onSlip: OnSlip): Token {
@@ -234,12 +248,18 @@ export function hashOf(token: string): string {
   return digest("sha256", token);
 }
 
-/** Equal for two lists if they give the same rights to the same tokens, in any order. */
-export function fingerprintOf(tokens: readonly Token[]): string {
-  const lines = tokens.map(({ name, rights, hash }) => {
-    const lists = Object.entries(rights).filter((entry): entry is [string, string[]] => Array.isArray(entry[1]));
-    const sorted = { ...rights, ...Object.fromEntries(lists.map(([right, list]) => [right, list.toSorted()])) };
-    return `${name} ${writeRights(sorted)} ${hash}`;
-  });
-  return hashOf([...new Set(lines)].sort().join("\n")).slice(0, 16);
+/** Equal for the same rights in any order. */
+export function writeSorted(rights: Rights): string {
+  const lists = Object.entries(rights).filter((entry): entry is [string, string[]] => Array.isArray(entry[1]));
+  const sorted = { ...rights, ...Object.fromEntries(lists.map(([right, list]) => [right, list.toSorted()])) };
+  return writeRights(sorted);
+}
+
+/**
+ * Equal for two lists if they give the same rights to the same tokens, in any order.
+ * @param otherLines what the file says about people
+ */
+export function fingerprintOf(tokens: readonly Token[], otherLines: readonly string[] = []): string {
+  const lines = tokens.map(({ name, rights, hash }) => `${name} ${writeSorted(rights)} ${hash}`);
+  return hashOf([...new Set([...lines, ...otherLines])].sort().join("\n")).slice(0, 16);
 }

@@ -18,10 +18,14 @@ const types = new Map([
   ["woff2", "font/woff2"],
 ]);
 
-const policy = [
-  ...["default-src", "base-uri", "form-action", "frame-ancestors"].map((kind) => `${kind} 'none'`),
-  ...["style-src", "script-src", "font-src", "img-src", "connect-src"].map((kind) => `${kind} 'self'`),
-].join("; ");
+/** @param issuer the origins at which the page gets and renews the tokens of a person */
+const policyWith = (issuer: readonly string[]) =>
+  [
+    ...["default-src", "base-uri", "form-action", "frame-ancestors"].map((kind) => `${kind} 'none'`),
+    ...["style-src", "script-src", "font-src", "img-src"].map((kind) => `${kind} 'self'`),
+    // The host of a URL may have a semicolon, which would begin another directive.
+    ["connect-src 'self'", ...issuer.filter((origin) => /^[\w:/.[\]-]+$/.test(origin))].join(" "),
+  ].join("; ");
 
 /** @param dir the directory with the built files */
 export function consoleFiles(dir: string, tokens: TokenList): Handler {
@@ -35,6 +39,7 @@ export function consoleFiles(dir: string, tokens: TokenList): Handler {
     const body = type && (await readFile(join(dir, name)).catch(unlessMissing));
     if (!type || !body) throw new SlctError("not_found", `The console has no file ${JSON.stringify(name)}.`);
     const ETag = `"${hash("sha256", body, "base64url")}"`;
+    const policy = policyWith(tokens.people?.origins() ?? []);
     const headers = { ETag, "Content-Security-Policy": policy, "Referrer-Policy": "same-origin" };
     const isKnown = req.headers["if-none-match"]?.includes(ETag) === true;
     return { status: isKnown ? 304 : 200, body: isKnown ? "" : body, type, headers, cache: "no-cache" };

@@ -1,5 +1,5 @@
 /**
- * The routes that tell why something waits (docs/reference/routes.md), and `/token`.
+ * The routes that tell why something waits (docs/reference/routes.md), `/token` and `/sign-in`.
  */
 import type { Question } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -45,6 +45,15 @@ function typesOf(query: Query, prefix: string): string[] | undefined {
     refuse(`${JSON.stringify(wrong)} is not the name of a workflow or a queue. Write them like this: ${example}.`);
   }
   return [...new Set(names)].map((name) => prefix + name);
+}
+
+export function getSignIn({ api }: Exchange): Promise<Reply> {
+  const { issuer, client, scope } = api.access.signIn ?? {};
+  const body =
+    issuer === undefined
+      ? { Issuer: null }
+      : { Issuer: issuer, Client: client, Scope: scope, ClusterID: api.clusterId };
+  return Promise.resolve(json(200, body, api.node.appliedIndex));
 }
 
 /** Tells what the token can do in effect: the right to write includes reading, and `admin` includes everything. */

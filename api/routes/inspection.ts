@@ -1,7 +1,7 @@
 /**
  * The routes that explain what states wait for, and what happens at channels.
  */
-import { getToken, inspect } from "../handlers/inspection.js";
+import { getSignIn, getToken, inspect } from "../handlers/inspection.js";
 import { page, read, type Rows } from "./route.js";
 
 export const inspectionRoutes: Rows = {
@@ -121,5 +121,12 @@ export const inspectionRoutes: Rows = {
     summary:
       "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster, and Slct-Retention-Ms has its retention time.",
     responses: { 200: "Token" },
+  },
+  "GET /sign-in": {
+    right: "open",
+    handler: getSignIn,
+    summary: "Read the issuer and the client with which people sign in.",
+    responses: { 200: "SignIn" },
+    description: ["Send the ID token of that client as `Authorization: Bearer`. docs/sign-in.md has the rules."],
   },
 };

@@ -1,11 +1,12 @@
 /** The connection to the node that served the page: the token, its rights, and requests. */
-import { createClient } from "../../sdk/client.js";
+import { createClient, type SlctError } from "../../sdk/client.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { Requester } from "../../sdk/client/request.js";
 import { Transport, type Call } from "../../sdk/client/transport.js";
 import type { TokenOut } from "../../protocol/inspection.js";
 import { cell } from "./cell.js";
 import { readJson } from "./json.js";
+import { arrival, forgetPerson, signedInPerson } from "./sign-in.js";
 
 // `slct console` passes the token of an embedded node in the fragment, which a browser sends to no server.
 const [, passed] = /^#token=([\w-]+)$/.exec(location.hash) ?? [];
@@ -15,6 +16,9 @@ if (passed !== undefined) {
 }
 
 export const token = sessionStorage.getItem("token") ?? "";
+/** Why the sign-in from which the browser has just returned has failed. */
+export const signInProblem = await arrival;
+export const person = token === "" ? signedInPerson() : undefined;
 export const rights = cell<TokenOut | undefined>(undefined);
 /** The largest log index seen in a response. */
 export const logIndex = cell(0);
@@ -39,7 +43,8 @@ async function fetchAndNoteIndex(url: string, init: RequestInit) {
   return response;
 }
 
-const options = { endpoints: location.origin, token, fetch: fetchAndNoteIndex, retry: { timeoutMs: 10_000 } };
+const send = person?.signing(fetchAndNoteIndex) ?? fetchAndNoteIndex;
+const options = { endpoints: location.origin, token, fetch: send, retry: { timeoutMs: 10_000 } };
 export const requester = new Requester(new Transport(options));
 export const client = createClient(options);
 
@@ -59,10 +64,15 @@ export async function readOnce<T>(path: string, query: Call["query"]) {
   return readJson<T>((await requester.send("GET", path, {}, { query })).text);
 }
 
+/** Whether only a sign-in or another token helps after this error of the first read. */
+export function needsSignIn({ status, code }: SlctError): boolean {
+  return status === 401 || code === "no_issuer" || (status === 403 && person !== undefined);
+}
+
 /** An empty token signs out. Reloading drops all that the last token has read. */
 export function signIn(next: string): void {
   sessionStorage.setItem("token", next);
-  location.reload();
+  void forgetPerson().then(() => location.reload());
 }
 
 export const mayWrite = (name: string) => rights.get()?.Write.some((prefix) => name.startsWith(prefix)) ?? false;

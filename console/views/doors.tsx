@@ -1,25 +1,58 @@
 /** What comes before the overview: the sign-in, and a cluster without states. */
-import { useState } from "preact/hooks";
-import { signIn, token } from "../data/session.js";
+import { useEffect, useState } from "preact/hooks";
+import type { SignInOut } from "../../protocol/sign-in.js";
+import { person, signIn, signInProblem, token } from "../data/session.js";
+import { goToIssuer } from "../data/sign-in.js";
 import { Command } from "../parts/code.js";
 import { Head } from "../parts/page.js";
 
-export function SignIn() {
+/** @param refusal what the node or the issuer has said to the last request */
+export function SignIn({ refusal }: { refusal: Error }) {
   const [typed, setTyped] = useState("");
+  const [how, setHow] = useState<SignInOut>();
+  const [problem, setProblem] = useState(signInProblem);
+  // This request has no token, because it must also work when the sign-in has ended.
+  useEffect(() => {
+    async function read() {
+      const response = await fetch("/sign-in");
+      if (!response.ok) return;
+      const next = (await response.json()) as SignInOut;
+      // The content security policy of this page names the earlier issuer.
+      if (how !== undefined && how.Issuer !== next.Issuer) location.reload();
+      else setHow(next);
+    }
+    read().catch(() => undefined);
+  }, [refusal]);
   function submit(event: Event) {
     event.preventDefault();
     signIn(typed.trim());
   }
+  const issuer = how?.Issuer ? new URL(how.Issuer).host : undefined;
+  const leave = () => how && void goToIssuer(how).catch((error: Error) => setProblem(error.message));
+  const alert = problem ?? (person ? refusal.message : token && "The cluster does not know this token.");
+  const text = issuer
+    ? "Use your account, or a token. Either stays in this tab."
+    : "This cluster needs a token. It stays in this tab.";
   return (
     <main class="door">
       <form class="stack" onSubmit={submit}>
-        <Head title="Sign in to slct" text="This cluster needs a token. It stays in this tab." />
+        <Head title="Sign in to slct" text={text} />
+        {alert && <p role="alert">{alert}</p>}
+        {issuer && (
+          <button type="button" class="main" onClick={leave}>
+            Continue with {issuer}
+          </button>
+        )}
+        {person && (
+          <button type="button" onClick={() => signIn("")}>
+            Sign out
+          </button>
+        )}
         <label>
           Token{" "}
           <input type="password" required pattern="[ -~]+" onInput={(event) => setTyped(event.currentTarget.value)} />
         </label>
-        {token && <p role="alert">The cluster does not know this token.</p>}
-        <button class="main">Sign in</button>
+        <button class={issuer ? "" : "main"}>Sign in</button>
         <small>
           Make one: <code>slct token new NAME --read '*'</code>
         </small>

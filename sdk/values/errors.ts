@@ -286,6 +286,7 @@ function joinCopies(own: abstract new (...args: never) => object, name: string):
 export function hideSecrets(text: string): string {
   return text
     .replace(/slct_[\w-]{20,}/g, "slct_…")
+    .replace(/\beyJ[\w-]{8,}\.eyJ[\w-]+\.[\w-]+/g, "eyJ…")
     .replace(/whsec_[\w+/=-]{20,}/g, "whsec_…")
     .replace(/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[^-]*/g, "$1…")
     .replace(/(:\/\/[^\s/:]*:)[^\s/]*@/g, "$1…@");

@@ -17,6 +17,7 @@ import { valuesPrefixOf } from "../../cluster/values/names.js";
 import { openObjectStore } from "../../cluster/object-store/open.js";
 import type { ObjectStore } from "../../cluster/object-store/store.js";
 import { parseConfig } from "../node/config.js";
+import { countText } from "../../runs/views/phrase.js";
 import { readCertificate, readPeerKeys, readTokens, type Reader } from "../node/files.js";
 import { listeningHost } from "../../cluster/peers/dialer.js";
 import { withMountCheck } from "../node/mounted-folders.js";
@@ -67,7 +68,7 @@ export async function check(
       return `node ${id} of cluster ${node.clusterId}`;
     },
   };
-  if (tokensFile) checks["tokens"] = () => `${checked(readTokens, [tokensFile]).length} in ${tokensFile}`;
+  if (tokensFile) checks["tokens"] = () => checkTokens(tokensFile);
   if (peerKeyFile) checks["peer keys"] = () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}`;
   if (tls) checks["certificate"] = () => checkCertificate(tls);
   checks["disk"] = () => checkDisk(node);
@@ -103,6 +104,13 @@ function checked<T>(reader: Reader<T>, files: readonly string[]): T {
   );
   if (problems.length > 0) throw new Error(problems.join("; "));
   return value;
+}
+
+/** It does not ask the issuer, whose outage must not keep a node from starting. */
+function checkTokens(file: string): string {
+  const { tokens, signIn } = checked(readTokens, [file]);
+  const people = signIn && `, and ${countText(signIn.groups.size, "group")} of ${signIn.settings.issuer}`;
+  return `${tokens.length} in ${file}${people ?? ""}`;
 }
 
 function checkCertificate(files: readonly string[]): string {

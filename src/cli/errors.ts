@@ -173,13 +173,19 @@ function adviceOf(error: unknown): readonly string[] {
   if (code === "unreachable" || code === "bad_answer")
     return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev", ...reasonOf(error)];
   if (code === "no_leader" || code === "overloaded") return ["See what is wrong: slct status"];
-  if (status === 403) return ["Make a token with this right: slct token new --help"];
+  if (status === 403)
+    return [
+      "Make a token with this right: slct token new --help",
+      "If you have signed in, one of your groups needs it in the tokens file.",
+    ];
   if (status === 404 && error.details["reason"] !== "value")
     return [
       ...flagsIn(error.message),
       "See what exists: slct run ls, slct schedule ls, slct state ls, slct chan ls, slct limit ls, slct definition ls, or slct status",
     ];
-  return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : flagsIn(error.message);
+  return status === 401
+    ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN. Or sign in: slct login"]
+    : flagsIn(error.message);
 }
 
 const optionFlags = {

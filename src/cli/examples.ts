@@ -95,6 +95,8 @@ echo '{"dir":".slct-data"}' | slct embed
 slct host --port 8090 -e 10.0.0.1:8081,10.0.0.2:8081
 slct token new shop --write order/,paid-
 slct token new web --start order/
+slct login --endpoints https://slct.shop.example
+slct logout
 slct context set prod --endpoints 10.0.0.1:8081,10.0.0.2:8081 --token-file admin.token
 slct context use prod && slct context rm test && slct context ls
 source <(slct completion bash)

@@ -25,6 +25,7 @@ const commandsByPage: Readonly<Record<string, readonly string[]>> = {
   "production.md": ["init", "check", "serve"],
   "configuration.md": ["config"],
   "security.md": ["token"],
+  "sign-in.md": ["login", "logout"],
   "backup.md": ["backup", "restore", "run export", "value sweep"],
   "operations.md": ["status", "wait", "member", "lead", "hold", "release"],
   "scaling.md": ["host", "bench"],

@@ -153,6 +153,10 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
     "It takes its options only as flags, and not from the variables of a node. Unlike a node, it needs the names of --allow-host even for requests with a token. If the cluster has no tokens, anyone who reaches the host can run its workflows.",
     "`GET /healthz` and `GET /metrics` need no token. Scrape the host in a job of its own, with the label `cluster`. SIGTERM and SIGINT end its sessions, and it exits with 0. Start the nodes with `--host-sessions 0` if they should have no sessions.",
   ],
+  "slct login": [
+    "The sign-in is stored in `~/.config/slct/logins.json`, or below `XDG_CONFIG_HOME`, and only you can read it. Later commands use and renew it if they have no token, and if all their endpoints are among those of this command.",
+    "The command waits until the code expires, and at most 30 minutes. With `BROWSER=none` it opens no browser.",
+  ],
   "slct token new": [
     "--start allows `PUT /run/{id}`, the calls of a service through the gateway, and the upload of a large input. The response has only the `ID`, and the gateway responds with 202. A repeated start gets 200, or 409 `exists` with another input, so the token can test a guess of an ID or an input. Encoded inputs are not compared.",
     'Such a token chooses the input, the version, the time, the timeout, the priority, labels and headers. It cannot restart a run, set a callback or the label `slct`, or start a run that slct keeps for itself. The worker applies the schema to the input. In TypeScript, start `external(workflow)` if the schema converts the input or has dates. A codec needs `covers: "all"`.',

@@ -14,6 +14,7 @@ import { addHolds } from "./commands/holds.js";
 import { addHost } from "./commands/host.js";
 import { addLargeValues } from "./commands/large-values.js";
 import { addLimits } from "./commands/limits.js";
+import { addLogin } from "./commands/login.js";
 import { addDev, addNodes, addTokens } from "./commands/nodes.js";
 import { addRuns } from "./commands/runs.js";
 import { addSchedules } from "./commands/schedules.js";
@@ -33,7 +34,7 @@ const groups = {
   "States:": [addStates, addTimers, addEvents],
   "Nodes:": [addNodes, addHost, addTokens],
   "Cluster:": [addCluster, addConfig, addHolds, addLargeValues],
-  "Your shell:": [addContexts],
+  "Your shell:": [addContexts, addLogin],
 };
 
 const footer = `

@@ -13,6 +13,8 @@ import { loadCodecs } from "./codecs.js";
 import { isPassing, messageOf, noteOf } from "./errors.js";
 import { invocationOf, type Invocation } from "./invocation.js";
 import { readJson, writeJson } from "./json.js";
+import type { Session } from "./login/session.js";
+import { Logins } from "./login/store.js";
 import { Output, type Format } from "./output.js";
 import { folderOf, followedTokenFile, placeOf, type Chosen } from "./settings.js";
 import { suggester, type Suggest } from "./suggestions.js";
@@ -33,6 +35,8 @@ export interface Shell {
   readonly out: Output;
   readonly invocation: Invocation;
   readonly suggest: Suggest;
+  /** A client whose endpoints and token can be passed to another program. */
+  readonly clientToPass: () => Promise<Client>;
   /** Aborts on SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
 }
@@ -47,7 +51,7 @@ export interface Request extends MutationOptions {
 }
 
 /** When a command gives up: if no node responds from the beginning, and if the cluster is away later. */
-const contactMs = 5_000;
+export const contactMs = 5_000;
 const outageMs = 600_000;
 
 /** How often `--watch` looks. */
@@ -72,6 +76,13 @@ export async function reachPlace(
   return { endpoints: [embedded.endpoint()], token: embedded.token, embedded };
 }
 
+/** Undefined unless `slct login` was run for these endpoints. */
+async function sessionFor(endpoints: readonly string[], { env, fetch }: Invocation): Promise<Session | undefined> {
+  const logins = new Logins(env);
+  const saved = logins.find(endpoints);
+  return saved && (await import("./login/session.js")).sessionOf(logins, saved, fetch);
+}
+
 async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const invocation = invocationOf(command);
   const { env, fetch } = invocation;
@@ -81,10 +92,13 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const namespace = (flags["namespace"] as string | undefined) ?? (env["SLCT_NAMESPACE"] || undefined);
   const { endpoints, token, embedded } = await reachPlace(flags, env);
   const tokenFile = embedded ? undefined : followedTokenFile(flags, env);
+  const session = token === undefined ? await sessionFor(endpoints, invocation) : undefined;
   const place = {
     endpoints,
     ...(tokenFile === undefined ? token !== undefined && { token } : { tokenFile }),
     ...(fetch && { fetch }),
+    // The session replaces this token in each request.
+    ...(session && { token: "signed-in", fetch: session.fetch }),
     namespace,
     retry: { timeoutMs: contactMs },
     onWarning: warningPrinter(out),
@@ -108,6 +122,8 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
     out,
     invocation,
     suggest: suggester(flags),
+    clientToPass: async () =>
+      session ? createClient({ endpoints, namespace, token: await session.tokenFor(endpoints) }) : client,
     signal,
     call: async (method, path, { query, body, waitMs, isLong, ...options } = {}) => {
       const names = requester.transport.namespace;

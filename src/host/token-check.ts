@@ -5,7 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { bearerOf } from "../../api/access/access.js";
 import { sessionRefusal } from "../../api/access/rights.js";
-import { unauthorized } from "../../api/access/token-list.js";
+import { unauthorized } from "../../api/problem.js";
 import { createClient, isSlctError } from "../../sdk/client.js";
 
 /** If the cluster does not respond in this time, the session itself reports that. */

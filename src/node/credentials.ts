@@ -4,6 +4,7 @@
 import { EventEmitter } from "node:events";
 import type { Logger } from "pino";
 import { Gauge, type Registry } from "prom-client";
+import { signInLines } from "../../api/access/sign-in.js";
 import { TokenList } from "../../api/access/token-list.js";
 import { fingerprintOf } from "../../api/access/tokens.js";
 import type { OpenLinks } from "../../cluster/assemble.js";
@@ -16,19 +17,23 @@ import { readCertificate, readPeerKeys, readTokens, type DatedCertificate } from
 import { FollowedFiles } from "./follow-files.js";
 
 export class Credentials extends EventEmitter<{ certificate: [DatedCertificate] }> {
-  readonly tokens = new TokenList();
+  readonly tokens: TokenList;
   readonly #files: FollowedFiles;
   #certificate: DatedCertificate | undefined;
   #fingerprint: string | undefined;
 
   /** @throws StartError if a file cannot be read or is wrong */
-  constructor({ tokensFile, tls }: Pick<ApiConfig, "tokensFile" | "tls">, logger: Pick<Logger, "info" | "error">) {
+  constructor(
+    { tokensFile, tls }: Pick<ApiConfig, "tokensFile" | "tls">,
+    logger: Pick<Logger, "info" | "warn" | "error">,
+  ) {
     super();
+    this.tokens = new TokenList({ logger });
     this.#files = new FollowedFiles(logger);
     if (tokensFile !== undefined)
-      this.#files.follow("tokens-file", [tokensFile], readTokens, (tokens) => {
-        this.tokens.use(tokens);
-        this.#fingerprint = fingerprintOf(tokens);
+      this.#files.follow("tokens-file", [tokensFile], readTokens, ({ tokens, signIn }) => {
+        this.tokens.use(tokens, signIn);
+        this.#fingerprint = fingerprintOf(tokens, signInLines(signIn));
       });
     if (tls !== undefined)
       this.#files.follow("tls-cert", tls, readCertificate, (certificate) => {

@@ -4,6 +4,7 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
+import { parseSignIn, type SignIn } from "../../api/access/sign-in.js";
 import { parseTokens, type Token } from "../../api/access/tokens.js";
 import type { Certificate } from "../../api/http/http-server.js";
 import { parsePeerKeys, type PeerKey } from "../../cluster/peers/keys.js";
@@ -20,11 +21,17 @@ export interface Reading<T> {
 /** @throws Error if a node cannot start with these texts. No message shows a secret. */
 export type Reader<T> = (texts: readonly string[], nowMs: number) => Reading<T>;
 
-export function readTokens([text = ""]: readonly string[]): Reading<readonly Token[]> {
+export interface TokensFile {
+  readonly tokens: readonly Token[];
+  readonly signIn: SignIn | undefined;
+}
+
+export function readTokens([text = ""]: readonly string[]): Reading<TokensFile> {
   // The file may have a token in place of its hash.
   const problems: string[] = [];
+  const onSlip = (slip: string) => problems.push(hideSecrets(slip));
   try {
-    return { value: parseTokens(text, (slip) => problems.push(hideSecrets(slip))), problems };
+    return { value: { tokens: parseTokens(text, onSlip), signIn: parseSignIn(text, onSlip) }, problems };
   } catch (error) {
     throw new Error(hideSecrets((error as Error).message));
   }

@@ -17,7 +17,7 @@ interface Row {
 const anything = /^/;
 const builtin = /^node:/;
 const syntax = /^(estree|eslint-scope)$/;
-const outside = /^(?!(api|cluster|console|examples|migrations|raft|runs|scripts|sdk|select|src|test|tools)\/)/;
+const outside = /^(?!(api|cluster|console|examples|login|migrations|raft|runs|scripts|sdk|select|src|test|tools)\/)/;
 const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
 const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
 /** The only files through which other folders enter the interpreter. */
@@ -107,9 +107,11 @@ export const matrix: readonly Row[] = [
   ...clusterRows,
   { from: seams, may: [seams, ...outsideOfCluster], mayTypes: clusterTypes },
   { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
+  { from: within("login"), may: [within("login"), /^(sdk\/values\/errors\.ts|oauth4webapi)$/] },
   {
     from: within("api"),
     may: [
+      /^(login\/issuer\.ts|jose)$/,
       within("api", "runs"),
       /^migrations\/(gates|newer-fields)\.ts$/,
       /^select\/(types|command|outcome|restore|states\/run-state)\.ts$/,
@@ -141,7 +143,10 @@ export const matrix: readonly Row[] = [
   // The package `ai` is optional.
   { from: /^sdk\/[^/]+$/, may: [/^sdk\/(?!ai[/.]|interpreter\/)/] },
   // It runs in a browser, and is bundled with its libraries.
-  { from: within("console"), may: [within("console"), openSdk, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
+  {
+    from: within("console"),
+    may: [within("console", "login"), openSdk, /^(oauth4webapi|preact|uplot|@dagrejs|@fontsource-variable)\b/],
+  },
   {
     from: /^src\/testing\/[^/]+$/,
     may: [
@@ -165,7 +170,10 @@ export const matrix: readonly Row[] = [
     isClosed: true,
   },
   { from: within("src/testing/server"), may: [within("src", "api"), openSdk, outside] },
-  { from: within("src"), may: [within("src", "api", "cluster", "migrations", "select", "raft"), openSdk, outside] },
+  {
+    from: within("src"),
+    may: [within("src", "api", "cluster", "login", "migrations", "select", "raft"), openSdk, outside],
+  },
   // They run the tests that a catalogue names.
   { from: within("tools/proofs"), may: [anything] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/, /^scripts\/flags\.ts$/] },

@@ -40,10 +40,14 @@ export function addCheck(run: Command): void {
       "the interpreter for a file that ends with .py (default: the wheel's, or python3; on Windows: python)",
     )
     .action(
-      act(async ({ client, out, signal }, file, { type: types, python, ...flags }, command) => {
+      act(async ({ client, clientToPass, out, signal }, file, { type: types, python, ...flags }, command) => {
         const options = { ...flags, ...(types && { types }), client, signal };
         if (file.endsWith(".py")) {
-          const report = await checkPython(file, { ...options, ...(python && { python }) });
+          const report = await checkPython(file, {
+            ...options,
+            client: await clientToPass(),
+            ...(python && { python }),
+          });
           return typeof report === "number" ? report : print(report, out, pythonWords);
         }
         // What the code logs must not mix with the report.

@@ -155,6 +155,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /hold": ["/hold", writers, { Scope: "TYPE/" }],
   "POST /release": ["/release", writers, { Scope: "TYPE/" }],
   "GET /healthz": ["/healthz", everybody],
+  "GET /sign-in": ["/sign-in", everybody],
   "GET /readyz": ["/readyz", everybody],
   "GET /metrics": ["/metrics", ["metrics", "admin"]],
   "GET /openapi.json": ["/openapi.json", everybody],

@@ -192,6 +192,8 @@ test("every route of the running service is covered", async () => {
       "POST /value/sweep",
       // Only the command changes the settings of a cluster.
       ...["GET", "PATCH"].map((method) => `${method} /cluster/config`),
+      // Only the command and the console sign people in.
+      "GET /sign-in",
       "POST /batch",
       "POST /batch/lines",
     ].sort(),
