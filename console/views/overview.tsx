@@ -177,7 +177,10 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
       return { text: "A value has returned to its channel, and nobody takes it.", line, url: channelUrl(Chan) };
     }
     case "owed":
-      return { text: `${workflows("has", "have")} a failed compensation.`, line: some };
+      return {
+        text: `${workflows("has", "have")} ended, and may have left work without its compensation.`,
+        line: some,
+      };
     case "code_changed":
     case "given_back":
     case "stalled":
