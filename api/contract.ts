@@ -14,6 +14,7 @@ import type { LimitsOut } from "../protocol/limits.js";
 import type { SignInOut } from "../protocol/sign-in.js";
 import type * as inspection from "../protocol/inspection.js";
 import type * as values from "../protocol/large-values.js";
+import type * as queries from "../protocol/queries.js";
 import type * as runs from "../protocol/runs.js";
 import type { StreamOut } from "../runs/format/streams.js";
 import generated from "./openapi.json" with { type: "json" };
@@ -189,6 +190,8 @@ export interface Responses {
   readonly RunLimit: runs.LimitWaitOut;
   readonly RunRecord: runs.RecordOut;
   readonly Runs: runs.RunsOut;
+  readonly FoundRuns: queries.FoundRunsOut;
+  readonly RunCount: queries.RunCountOut;
   readonly Timeline: runs.TimelineOut;
   readonly Stream: StreamOut;
   readonly Definitions: DefinitionsOut;

@@ -208,6 +208,8 @@ export interface StateQuery extends StateFilter {
   readonly limit: number;
   /** Leaves out the data of the states. */
   readonly omitsData?: boolean;
+  /** The page has `candidates` in place of `states`. */
+  readonly isForScan?: boolean;
   /** The page also counts the states that pass the filter, whatever their status. */
   readonly counts?: boolean;
 }
@@ -216,6 +218,17 @@ export interface StatePage {
   readonly states: readonly StateRecord[];
   readonly cursor?: string;
   readonly tally?: Tally;
+  readonly candidates?: readonly Candidate[];
+}
+
+/** A state that the index names for a filter. A query goes through very many, and so reads each at its own pace. */
+export interface Candidate {
+  /** The cursor with which a list continues behind this state. */
+  readonly position: string;
+  /** The state as it is now, or undefined if it does not pass the filter. */
+  readonly read: () => State | undefined;
+  /** The data of the state that `read` has just returned. */
+  readonly dataOf: (state: State) => Raw | undefined;
 }
 
 export interface Tally {

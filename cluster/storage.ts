@@ -34,6 +34,8 @@ export interface Store extends View {
   /** Writes all changes to disk. The store also does so by itself when there are many, and when it closes. */
   flush(): Promise<void>;
   /** The records with `gte <= key < lt` in key order, at one applied index. */
+  /** As `get`, for a record that is read only once. It does not displace others from a cache. */
+  peek?(key: string): unknown;
   range(options: {
     readonly gte: string;
     readonly lt: string;

@@ -168,6 +168,10 @@ interface Selection {
   readonly Status?: string | undefined;
   /** Only runs with this version of their workflow. */
   readonly CodeVersion?: string | number | null | undefined;
+  /** Only runs for which this query is true. */
+  readonly Where?: string | undefined;
+  /** The names in Where are written without this namespace. */
+  readonly Namespace?: string | undefined;
   /** Only say what would happen. */
   readonly DryRun?: boolean | undefined;
   /** Runs to look at, 1–1000; default 100. */

@@ -485,6 +485,8 @@ export interface RunsChangedOut {
   readonly Complete?: boolean;
   /** Only the dry run of a retry or a resume has this. Join the plans of all pages, and give them as `IfPlan`. */
   readonly Plan?: string;
+  /** Signs that `Where` has a mistake, in sentences for people. */
+  readonly Warnings?: readonly string[];
   readonly Cursor: string | null;
 }
 

@@ -76,6 +76,7 @@ export type {
   StateOptions,
   WholeState,
 } from "./client/states.js";
+export type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../protocol/queries.js";
 export type { DefinitionRef } from "./values/reference.js";
 export type { StartOptions } from "./client/starts.js";
 export type { CancelOptions, ResultOptions, VarsOptions } from "./client/workflows.js";
@@ -103,10 +104,13 @@ export type {
 } from "./client/repairs.js";
 export type {
   ChangeRunsOptions,
+  CountRunsOptions,
   ForkOptions,
   GetRunOptions,
   ListRunsOptions,
+  RunCount,
   RunFilter,
+  RunList,
   RunRef,
   TimelineOptions,
 } from "./client/runs.js";

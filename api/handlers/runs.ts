@@ -7,9 +7,9 @@ import { ask } from "../../runs/requests/ask.js";
 import { changeRuns } from "../../runs/requests/bulk.js";
 import { cancel, terminate } from "../../runs/requests/end.js";
 import { fork, previewFork } from "../../runs/requests/fork.js";
-import { listRuns } from "../../runs/requests/list.js";
+import { listRuns, type RunQuery } from "../../runs/requests/list.js";
 import { readRun } from "../../runs/requests/read.js";
-import type { NodeApi } from "../../runs/requests/service.js";
+import type { NodeApi, RunSearch } from "../../runs/requests/service.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { startRun } from "../../runs/requests/start.js";
 import { checkChange, ignoring } from "../../runs/requests/states.js";
@@ -18,7 +18,8 @@ import { readTimeline } from "../../runs/requests/timeline.js";
 import type { Json } from "../../protocol/responses.js";
 import { statusFilters, type Action, type AnsweredOut, type BriefOut } from "../../protocol/runs.js";
 import { valueModes } from "../../runs/views/timeline.js";
-import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
+import { bodyOf, freshen, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
+import { countPage, findPage } from "../query/pages.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import { forkOf, storedSignalOf, repairOf, selectionOf, startOf, textOf, runValueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
@@ -50,17 +51,39 @@ export const getTimeline: RunHandler = async (exchange, service) => {
 };
 
 /** Filters that are passed on as strings are checked later, by `GET /state`. */
-export const getRuns: RunHandler = async (exchange, service) => {
-  const { query } = exchange;
+function runFilterOf({ query }: Exchange): RunQuery {
   const texts = ["prefix", "type", "codeVersion", "since", "before", "chan", "order", "cursor"] as const;
-  const runs = await listRuns(service, {
+  return {
     ...Object.fromEntries(texts.map((name) => [name, filterOf(query, name)])),
     status: oneOf(statusFilters, filterOf(query, "status"), "status"),
     label: labelsOf(query),
-    counts: flagOf(query, "counts"),
     limit: limitOf(query),
-  });
-  return respond(exchange, runs);
+  };
+}
+
+export const getRuns: RunHandler = async (exchange, service) => {
+  const { query } = exchange;
+  if (query.has("where")) refuse("Send a query to GET /run/query, or to GET /run/count.");
+  return respond(exchange, await listRuns(service, { ...runFilterOf(exchange), counts: flagOf(query, "counts") }));
+};
+
+/** An empty `where` is refused, because it is often a variable that was not set. */
+async function searchOf(exchange: Exchange): Promise<RunSearch> {
+  const { query } = exchange;
+  await freshen(exchange);
+  const namespace = filterOf(query, "namespace");
+  return { ...runFilterOf(exchange), where: query.get("where"), namespace, id: query.get("id") };
+}
+
+/** A query has routes of its own, because a node that does not know `where` would ignore it and list every run. */
+export const queryRuns: RunHandler = async (exchange, service) => {
+  const columns = filterOf(exchange.query, "columns");
+  return respond(exchange, await findPage(exchange, service, { ...(await searchOf(exchange)), columns }));
+};
+
+export const countRuns: RunHandler = async (exchange, service) => {
+  const by = filterOf(exchange.query, "by");
+  return respond(exchange, await countPage(exchange, service, { ...(await searchOf(exchange)), by }));
 };
 
 // --------------------------------------------------------------------------------------------------------- changing

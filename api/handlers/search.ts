@@ -6,6 +6,7 @@ import { statuses, type State } from "../../select/types.js";
 import type { CountsOut } from "../../protocol/responses.js";
 import { definitionPrefix } from "../../protocol/definitions.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
+import type { StateQuery as ServiceQuery } from "../../runs/requests/service.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
 import { stateChunks } from "../wire/responses.js";
 import { listChunks, type Chunk } from "../wire/json-writer.js";
@@ -47,7 +48,13 @@ async function withoutDefinitions(node: Pick<Node, "states">, query: StateQuery)
   return { ...page, states, tally: { ...tally, counts: { ...tally.counts, done } } };
 }
 
-export function stateQueryOf(exchange: Pick<Exchange, "api" | "query">): StateQuery {
+/** Checks a query of runs/requests/ as that of `GET /state`. */
+export function checkedStateQuery(api: Exchange["api"], { label = [], ...others }: ServiceQuery): StateQuery {
+  const texts = Object.entries(present(others)).map(([name, value]) => [name, String(value)] as const);
+  return stateQueryOf({ api, query: new Map([...texts, ["label", label.map(encodeURIComponent).join("&")]]) });
+}
+
+function stateQueryOf(exchange: Pick<Exchange, "api" | "query">): StateQuery {
   const { query } = exchange;
   const sinceMs = instantOf(query, "since");
   const beforeMs = instantOf(query, "before");

@@ -35,6 +35,8 @@ export class Memory {
   readonly lists = new Lane(4);
   /** The lane for pages of streams, which read many records. */
   readonly streams = new Lane(2);
+  /** The lane for the steps of queries, which compute. */
+  readonly queries = new Lane(1);
   readonly indexes: JournalIndexes = new Map();
   /** The reads that are under way, separately for each token's view of the node. */
   readonly #reading = new WeakMap<Node, Map<string, Promise<unknown>>>();

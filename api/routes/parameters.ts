@@ -127,6 +127,16 @@ export const parameters = {
     "Only runs with this status. open means not ended, retrying that a step waits for its next attempt, and owed that a compensation has failed.",
   ),
   codeVersion: query("codeVersion", text, "Only runs with this version of their workflow."),
+  where: query("where", text, "Only runs for which this query is true, such as vars.total > 50."),
+  misplacedWhere: query("where", text, "This is refused. Send a query to /run/query."),
+  columns: query(
+    "columns",
+    text,
+    "Up to 10 expressions with commas between them. Each run has their values in Columns.",
+  ),
+  by: query("by", text, "Up to 10 expressions with commas between them. Runs with the same values form a group."),
+  queryNamespace: query("namespace", text, "The names in the expressions are written without this namespace."),
+  onlyRun: query("id", text, "Only the run with this ID. It takes no other filter than where."),
   timelineOrder: query(
     "order",
     { enum: ["oldest", "newest"] },

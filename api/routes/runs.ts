@@ -8,10 +8,12 @@ import {
   askRun,
   cancelRun,
   changeByFilter,
+  countRuns,
   forkRun,
   getRuns,
   getTimeline,
   putRun,
+  queryRuns,
   repairRun,
   previewForkOfRun,
   tellRun,
@@ -22,6 +24,8 @@ import { readStream } from "../handlers/streams.js";
 import { overReadStates, overStates, withStateApi } from "../runs/state-api.js";
 import type { BodyName } from "../contract.js";
 import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } from "./route.js";
+
+const runFilter = ["type", "runStatus", "codeVersion", "label", "since", "changedBefore", "chanFilter"] as const;
 
 export const runRoutes: Rows = {
   "PUT /run/{id}": {
@@ -278,18 +282,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: overStates(getRuns),
     summary: "List and count runs by prefix, type, status, label, time, or the channel they wait on.",
-    parameters: [
-      ...page,
-      "type",
-      "runStatus",
-      "codeVersion",
-      "label",
-      "since",
-      "changedBefore",
-      "chanFilter",
-      "order",
-      "counts",
-    ],
+    parameters: [...page, ...runFilter, "order", "counts", "misplacedWhere"],
     responses: { 200: "Runs" },
     description: [
       "The list has no inputs and outputs. Its pages, indexes and counts work as for `GET /state`.",
@@ -310,13 +303,38 @@ export const runRoutes: Rows = {
       "`slct state pause` refuses schedules and limits, and `slct state rm` refuses schedules. The HTTP routes for states do not make these checks.",
     ],
   },
+  "GET /run/query": {
+    right: "names",
+    handler: overStates(queryRuns),
+    summary: "List the runs that match a query, with variables as columns.",
+    parameters: [...page, "where", "columns", ...runFilter, "order", "queryNamespace", "onlyRun"],
+    responses: { 200: "FoundRuns" },
+    errors: ["encoded"],
+    description: [
+      "[Queries](../queries.md) describes the language. A mistake gets 400 `bad_request`, and its field `Position` counts characters from 1.",
+      "",
+      "A page ends after 50,000 states or one second. So it can be empty although `Cursor` is not null.",
+    ],
+  },
+  "GET /run/count": {
+    right: "names",
+    handler: overStates(countRuns),
+    summary: "Count the runs that match a query, in groups. Add the pages until Cursor is null.",
+    parameters: ["prefix", "cursor", ...read, "where", "by", ...runFilter, "queryNamespace"],
+    responses: { 200: "RunCount" },
+    errors: ["encoded", "too_many", "too_large"],
+    description: [
+      "Each page counts only the runs that it has read, as for `GET /run/query`. More than 1,000 groups get 400 `too_many`.",
+    ],
+  },
   "POST /run/cancel": {
     ...byFilter("cancel", "Cancel", "EndRunsBody"),
     description: [
       "Without `Status`, it changes open runs. These rules hold for all changes by filter:",
       "",
       "- **Such a change is not atomic.** Send one `Request-Id` with all its pages. After an interruption, begin again with that ID, and each run is changed once as long as slct remembers the ID.",
-      "- The filter needs a `Type` or a `Prefix`. The node refuses an unknown field, an empty filter and a query, because ignoring them would change more runs.",
+      "- The filter needs a `Type` or a `Prefix`. The node refuses an unknown field, an empty filter and parameters in the URL, because ignoring them would change more runs.",
+      "- `Where` takes a [query](../queries.md). Each run is checked again when its turn comes, and is left out if it no longer matches.",
       "- Runs that were created after the first page stay unchanged. `Refused` lists the runs that could not be changed, each with its error.",
     ],
   },

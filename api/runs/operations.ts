@@ -25,7 +25,7 @@ import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
 import { accepted, local, signalOf, submit, type Exchange } from "../exchange.js";
 import { bufferChunks, channelChunks } from "../handlers/channel.js";
 import { ownEarlyInbox } from "../handlers/early-signals.js";
-import { pageChunks, stateQueryOf } from "../handlers/search.js";
+import { checkedStateQuery, pageChunks } from "../handlers/search.js";
 import { wakeForSignal } from "../handlers/sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
 import { parsedBytesOf, type Claim } from "../memory/room.js";
@@ -77,10 +77,9 @@ export class NodeOperations implements Operations {
     return page ?? missing("state", id);
   }
 
-  async listStates({ label = [], ...others }: StateQuery): Promise<StatesOut> {
+  async listStates(given: StateQuery): Promise<StatesOut> {
     const { api } = this.#exchange;
-    const texts = Object.entries(present(others)).map(([name, value]) => [name, String(value)] as const);
-    const query = stateQueryOf({ api, query: new Map([...texts, ["label", label.map(encodeURIComponent).join("&")]]) });
+    const query = checkedStateQuery(api, given);
     await this.#node.fresh(this.#freshness);
     return (await this.#read(() => pageChunks(this.#node, query, lightened), api.memory.lists)) as StatesOut;
   }

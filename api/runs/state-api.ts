@@ -16,6 +16,7 @@ import { lengthOf, type Stream } from "../../runs/requests/streams.js";
 import { checkWithin, visibleTo } from "../access/rights.js";
 import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Handler, type Reply } from "../exchange.js";
 import { Claim } from "../memory/room.js";
+import { findPage } from "../query/pages.js";
 import { NodeOperations } from "./operations.js";
 
 const decoder = new TextDecoder();
@@ -68,6 +69,7 @@ async function withClaim<T>(
 
 function stateApiOf(exchange: Exchange, isStale: boolean, claim: Claim): NodeApi {
   const { node, memory } = exchange.api;
+  const freshness = { stale: isStale, minIndex: 0 };
   const facts: Omit<NodeApi, keyof NodeOperations> = {
     indexes: memory.indexes,
     reserve: (id, bytes) => claim.reserve(id, bytes),
@@ -88,9 +90,14 @@ function stateApiOf(exchange: Exchange, isStale: boolean, claim: Claim): NodeApi
     fields: (reference, names) => fieldsOf(exchange, reference, names),
     stuck: (id) => inspected<RunProblemOut>(exchange, { kind: "stuck", name: id }),
     holder: (id) => holderOf(exchange, id),
+    queryRuns: async (search) => {
+      await node.fresh(freshness);
+      return findPage(exchange, service, search);
+    },
     streamLength: (id, name, known) => lengthOf(streamOf(exchange, id, name), known),
   };
-  return Object.assign(new NodeOperations(exchange, claim, { stale: isStale, minIndex: 0 }), facts);
+  const service = Object.assign(new NodeOperations(exchange, claim, freshness), facts);
+  return service;
 }
 
 /** The stream of a run, as far as this node has applied the log. */

@@ -123,11 +123,11 @@ export type SelectionBody = Partial<BodyOf<"EndRunsBody"> & BodyOf<"RetryRunsBod
 
 /** An empty filter is often a variable that was not set. Without it, the action would reach more runs than were meant. */
 export function selectionOf(body: SelectionBody, idBytesMax: number): Selection {
-  const { Type, Prefix, Status, DryRun, Cursor, Limit } = body;
+  const { Type, Prefix, Status, Where, Namespace, DryRun, Cursor, Limit } = body;
   if (body.Force) refuse(noForce);
   const Labels = labelsOf(body.Labels);
   const CodeVersion = versionOf(body.CodeVersion);
-  for (const [name, value] of Object.entries({ Type, Prefix, Status, Labels, CodeVersion }))
+  for (const [name, value] of Object.entries({ Type, Prefix, Status, Labels, CodeVersion, Where }))
     if (name in body && !value) refuse(`${name} is empty. Give it a value, or leave it out.`);
   return {
     Type: Type && namePrefix(Type, "Type", idBytesMax),
@@ -135,6 +135,8 @@ export function selectionOf(body: SelectionBody, idBytesMax: number): Selection 
     Labels,
     Status: oneOf(statusFilters, Status, "Status"),
     CodeVersion,
+    Where,
+    Namespace,
     DryRun,
     Cursor: Cursor ?? undefined,
     Limit: clamp(Limit ?? ranges.limit.default, ranges.limit),

@@ -11,7 +11,7 @@ import type { ChanRecord, JournalRange, JournalRecord, Reading, StatePage, State
 import { unpacked } from "./journal-packing.js";
 import { withPackedChans } from "./packed-chans.js";
 import { Page, scan } from "./scan.js";
-import { comparePositions, countStates, matches, positionOf, search, type Readable } from "./search.js";
+import { comparePositions, countStates, matches, positionOf, search, searchIds, type Readable } from "./search.js";
 import { sides, statesOn, waitsOn } from "./waiting.js";
 
 export { isReached } from "../../select/outcome.js";
@@ -43,6 +43,7 @@ export function readingOf<T>(index: number, record: T | undefined): Reading<T> {
 
 /** @param nowMs the end of the hour whose minutes are counted */
 export async function listStates(store: Readable, query: StateQuery, nowMs = 0): Promise<StatePage> {
+  if (query.isForScan) return listCandidates(store, query);
   const page = new Page<StateRecord>(query.limit);
   const cursor = await visitStates(store, query, (state) => {
     page.add(query.omitsData ? { state: withoutParts(state) } : withData(store, state));
@@ -50,6 +51,26 @@ export async function listStates(store: Readable, query: StateQuery, nowMs = 0):
   });
   const tally = query.counts && (await countStates(store, query, nowMs));
   return { states: page.records, ...(cursor !== undefined && { cursor }), ...(tally && { tally }) };
+}
+
+async function listCandidates(store: Readable, query: StateQuery): Promise<StatePage> {
+  const { chan } = query;
+  const { hits, cursor } = chan === undefined ? await searchIds(store, query) : await hitsAtChan(store, query);
+  const once = { get: (key: string) => (store.peek ? store.peek(key) : store.get(key)) };
+  const readData = (state: State) => dataOf(once, state);
+  const read = (id: string) => {
+    const state = once.get(keys.state(id)) as State | undefined;
+    return state && matches(query, state) && (chan === undefined || waitsOn(store, chan, state)) ? state : undefined;
+  };
+  const candidates = hits.map(({ id, position }) => ({ position, read: () => read(id), dataOf: readData }));
+  return { states: [], candidates, ...(cursor !== undefined && { cursor }) };
+}
+
+/** The queues of a channel name its states better than the index. */
+async function hitsAtChan(store: Readable, query: StateQuery) {
+  const hits: { id: string; position: string }[] = [];
+  const add = (state: State) => hits.push({ id: state.id, position: positionOf(query, state) }) >= query.limit;
+  return { hits, cursor: await visitStates(store, query, add) };
 }
 
 /**

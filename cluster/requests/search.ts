@@ -22,7 +22,7 @@ import type { Rows, Store } from "../storage.js";
 import { bytesOf, scan, scanBytesMax, scanMax, successor } from "./scan.js";
 
 /** What a query needs of the store. */
-export type Readable = Pick<Store, "get" | "range" | "search">;
+export type Readable = Pick<Store, "get" | "peek" | "range" | "search">;
 
 /** Rows that are read at once from one list. */
 const readMax = 500;
@@ -85,6 +85,18 @@ export function search(
         if (isLast || ++scanned >= scanMax || bytes >= scanBytesMax) return withinPrefix(query, hit.position);
       }
     return undefined;
+  });
+}
+
+/** The next states that the index names for a filter, without reading them. The caller checks the rest of the filter. */
+export function searchIds(store: Readable, query: StateQuery): Promise<{ hits: readonly Hit[]; cursor?: string }> {
+  return withRows(store, async (rows) => {
+    for await (const all of hitsOf(rows, query)) {
+      const last = all[Math.min(query.limit, readMax) - 1];
+      const hits = all.filter(({ id }) => id.startsWith(query.prefix));
+      return { hits, ...(last && { cursor: withinPrefix(query, last.position) }) };
+    }
+    return { hits: [] };
   });
 }
 

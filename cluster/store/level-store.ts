@@ -117,6 +117,16 @@ export class LevelStore implements Store {
     return slot === undefined ? this.#read(key) : slot.value;
   }
 
+  peek(key: string): unknown {
+    if (this.#failure !== undefined) throw this.#failure;
+    const slot = this.#active.find(key) ?? this.#frozen?.find(key) ?? this.#clean.slots.get(key);
+    try {
+      return (slot ?? this.#records.getSync(key))?.value;
+    } catch (error) {
+      throw this.#fail(error);
+    }
+  }
+
   put(key: string, value: unknown, isNew = false): void {
     invariant(value !== undefined, "a record is put, not deleted");
     this.search.note(key, value);

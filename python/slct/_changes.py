@@ -13,6 +13,7 @@ from typing import Any, Literal
 from ._encode import encode, encode_with_forms
 from ._errors import Failure, SlctError, describe, main_error, refusal_of
 from ._large import Sending, pack
+from ._queries import log_warnings, namespace_name
 from ._request import Call, Namespace, Request, given, once
 from ._responses import ChangedRuns, RetryPlan, StatusFilter, Total, read
 from ._runs import Caller, Started
@@ -218,6 +219,7 @@ def change_runs(
     status: StatusFilter | None = None,
     labels: Mapping[str, str] | None = None,
     version: int | str | None = None,
+    where: str | None = None,
     inbox: str | None = None,
     data: object = None,
     headers: Mapping[str, str] | None = None,
@@ -234,6 +236,8 @@ def change_runs(
     cursor: str | None = None,
 ) -> Call[ChangedRuns]:
     """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
+
+    `where` is a query, which is checked again for each run when its turn comes.
 
     `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. For `retry` and
     `resume`, `accept` names the steps and child workflows that may be set aside.
@@ -265,6 +269,8 @@ def change_runs(
         Status=status,
         Labels=encode(labels, "labels"),
         CodeVersion=None if version is None else str(version),
+        Where=where,
+        Namespace=None if where is None else namespace_name(namespace),
         Inbox=inbox,
         Data=(yield from sending.write(signal)) if verb == "tell" or data is not None else None,
         Headers=namespace.codecs.encode_headers(encode(headers, "headers")),
@@ -293,7 +299,9 @@ def change_runs(
     # A node compares only one page with the plan, so all pages are compared before the first one is changed.
     if if_plan is not None and not dry_run:
         yield from pages(True)
-    return _joined((yield from pages(dry_run, on_progress)), namespace)
+    changed = yield from pages(dry_run, on_progress)
+    log_warnings(changed)
+    return _joined(changed, namespace)
 
 
 def _seconds_per_run(rate: str | None) -> float:

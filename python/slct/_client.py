@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, overload
 
-from . import _background, _changes, _channels, _runs, _schedules, _takes
+from . import _background, _changes, _channels, _queries, _runs, _schedules, _takes
 from ._codec import Codec
 from ._codecs import Codecs
 from ._errors import SlctError
@@ -221,7 +221,8 @@ class Client(BaseClient):
         start_and_tell = _blocking_start(_runs.start_and_tell)
 
     add_event = _blocking(_runs.add_event)
-    list = _blocking(_runs.list_runs)
+    list = _blocking(_queries.list_runs)
+    count = _blocking(_queries.count_runs)
     change_runs = _blocking(_changes.change_runs)
     select = _blocking(_channels.select)
     send = _blocking(_channels.send)
@@ -491,7 +492,8 @@ class AsyncClient(BaseClient):
         start_and_tell = _async_start(_runs.start_and_tell)
 
     add_event = _async(_runs.add_event)
-    list = _async(_runs.list_runs)
+    list = _async(_queries.list_runs)
+    count = _async(_queries.count_runs)
     change_runs = _async(_changes.change_runs)
     select = _async(_channels.select)
     send = _async(_channels.send)

@@ -88,7 +88,8 @@ class RunInfo:
 
     `now` has the steps and waits that are open. `code_version` is the version of the workflow, and `version` grows with
     each change of the run. `unread` counts the signals of each name that the run had not read at its end, and
-    the values of each channel that its code has not dealt with.
+    the values of each channel that its code has not dealt with. `columns` has the values that `client.list` was
+    asked for.
     """
 
     id: str
@@ -115,6 +116,23 @@ class RunInfo:
     paused_reason: str | None = None
     codec: str | None = None
     unread: Mapping[str, int] = field(default_factory=dict)
+    columns: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class RunGroup:
+    """The runs that have the same values for the expressions of `by`. A value that they lack is None."""
+
+    keys: tuple[Any, ...]
+    count: int
+
+
+@dataclass(frozen=True)
+class RunCount:
+    """The result of `client.count`. The largest group comes first, and there are none without `by`."""
+
+    count: int
+    groups: Sequence[RunGroup] = ()
 
 
 @dataclass(frozen=True)
@@ -272,7 +290,7 @@ def _member(name: str, value: Any, namespace: Namespace) -> Any:
         return read(Problem, value, namespace)
     if name in ("message", "reason", "paused_reason"):
         return namespace.codecs.reveal(value)
-    if name in ("input", "output", "vars"):
+    if name in ("input", "output", "vars", "columns"):
         return shown(value)
     return (
         read_error({**value, "Message": namespace.codecs.reveal(value.get("Message", ""))})

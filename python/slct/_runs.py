@@ -16,7 +16,7 @@ from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive
 from ._remote_errors import read_error
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
-from ._responses import Record, RunInfo, StatusFilter, read
+from ._responses import Record, RunInfo, read
 from ._workflows.definitions import Workflow
 
 PAGE_MAX = 1000
@@ -408,42 +408,6 @@ def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[
     yield Request(
         "POST", namespace.path("run", id, "terminate"), body=given(Reason=namespace.codecs.encode_text(reason))
     )
-
-
-def list_runs(
-    namespace: Namespace,
-    *,
-    type: str | None = None,
-    prefix: str = "",
-    status: StatusFilter | None = None,
-    version: str | int | None = None,
-    labels: Mapping[str, str] | None = None,
-    since: datetime | None = None,
-    before: datetime | None = None,
-    order: Literal["id", "oldest", "newest"] | None = None,
-    limit: int | None = None,
-) -> Call[list[RunInfo]]:
-    """Lists the runs that match all filters, from all pages, or the first `limit` of them.
-
-    Args:
-        type: The name of the workflow.
-        prefix: The beginning of the ID.
-        version: The version of the workflow. With `status="open"` it finds the runs that still need that version.
-        since: Only runs whose last change is at or after this time. `before` sets the other end.
-    """
-    query = given(
-        type=None if type is None else namespace.whole(type),
-        prefix=namespace.whole(prefix) if prefix else namespace.prefix or None,
-        status=status,
-        codeVersion=version,
-        label=[f"{name}={value}" for name, value in encode(labels or {}, "labels").items()],
-        since=instant(since),
-        before=instant(before),
-        order=order,
-        limit=PAGE_MAX if limit is None else min(limit, PAGE_MAX),
-    )
-    wires = yield from pages("/run", query, "Runs", limit)
-    return [read(RunInfo, wire, namespace) for wire in wires]
 
 
 def pages(path: str, query: Mapping[str, Any], member: str, limit: int | None) -> Call[list[Any]]:

@@ -2,16 +2,17 @@
  * Cancels, terminates, retries, resumes or signals one page of the runs that pass a filter.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
-import { defaultStatus, isEnd } from "../views/summary.js";
+import { defaultStatus, isEnd, type RunView } from "../views/summary.js";
 import { hasUnlisted, summed } from "../views/totals.js";
 import { isRepeated, requestIdFor } from "./change.js";
 import { cancel, terminate } from "./end.js";
-import { findRuns, type RunQuery } from "./list.js";
+import { findRuns } from "./list.js";
 import { isPlanned, planChanged } from "./plans.js";
 import { repair } from "./repairs.js";
-import type { StateApi } from "./service.js";
-import { apart, checkChange } from "./states.js";
+import type { RunSearch, StateApi } from "./service.js";
+import { apart, checkChange, withRun } from "./states.js";
 import { tell, type Message } from "./tell.js";
 
 export interface Selection {
@@ -20,6 +21,9 @@ export interface Selection {
   readonly Labels?: Readonly<Record<string, string>> | undefined;
   readonly Status?: RunStatusFilter | undefined;
   readonly CodeVersion?: string | undefined;
+  readonly Where?: string | undefined;
+  /** The namespace that the names in `Where` are written without. */
+  readonly Namespace?: string | undefined;
   readonly DryRun?: boolean | undefined;
   readonly Cursor?: string | undefined;
   readonly Limit?: number | undefined;
@@ -42,6 +46,12 @@ interface Found {
   readonly status: RunStatus;
 }
 
+interface FoundPage {
+  readonly runs: readonly Found[];
+  readonly cursor: string | null;
+  readonly Warnings?: readonly string[] | undefined;
+}
+
 /** At most this many runs are changed at the same time. */
 const parallelMax = 16;
 /** These errors mean that the run has changed since the list was read, so the action no longer applies to it. */
@@ -61,6 +71,8 @@ export async function changeRuns(service: StateApi, action: Action, selection: S
     throw service.error("bad_request", "This is not a cursor of an action by filter.");
   const label = Object.entries(Labels).map(([name, value]) => `${name}=${value}`);
   const page = await findIds(service, {
+    where: selection.Where,
+    namespace: selection.Namespace,
     type,
     prefix,
     label,
@@ -80,7 +92,14 @@ export async function changeRuns(service: StateApi, action: Action, selection: S
   const ids = runs.map(({ ID }) => ID);
   const { Changed, Refused, repairs } = await changePlanned(service, action, ids, selection);
   const work = action === "retry" || action === "resume" ? workOf(repairs, DryRun) : {};
-  return { DryRun, Changed, Refused, ...work, Cursor: page.cursor && `${firstMs}.${page.cursor}` };
+  return {
+    DryRun,
+    Changed,
+    Refused,
+    ...work,
+    ...present({ Warnings: page.Warnings }),
+    Cursor: page.cursor && `${firstMs}.${page.cursor}`,
+  };
 }
 
 interface Outcomes extends Pick<RunsChangedOut, "Changed" | "Refused"> {
@@ -139,8 +158,17 @@ function workOf(repairs: readonly Work[], isDryRun: boolean): Pick<RunsChangedOu
 }
 
 /** Keeps only the IDs of a page, so that the memory for its data is free before the first run is changed. */
-function findIds(service: StateApi, query: RunQuery): Promise<{ runs: Found[]; cursor: string | null }> {
+function findIds(service: StateApi, search: RunSearch): Promise<FoundPage> {
   return apart(service, async (own) => {
+    if (search.where !== undefined) {
+      const { Runs, Cursor, Warnings } = await own.queryRuns(search);
+      return {
+        runs: Runs.map(({ ID, CreatedAt, Status }) => ({ ID, CreatedAt, status: Status })),
+        cursor: Cursor,
+        Warnings,
+      };
+    }
+    const { where: _where, namespace: _namespace, ...query } = search;
     const { runs, cursor } = await findRuns(own, query);
     return { runs: runs.map(({ state: { ID, CreatedAt }, status }) => ({ ID, CreatedAt, status })), cursor };
   });
@@ -159,22 +187,39 @@ function checkSelection(service: StateApi, action: Action, { Type, Prefix, Statu
   if (isEnd(Status)) throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
 }
 
+/**
+ * A run can change between the search and its turn. So each change checks the query for the version that it has read,
+ * and its write names that version.
+ */
+function matchCheckOf(service: StateApi, { Where: where, Namespace: namespace }: Selection) {
+  if (where === undefined) return undefined;
+  return async ({ state: { ID: id, Version, CreatedAt } }: RunView): Promise<void> => {
+    const [found] = (await service.queryRuns({ id, where, namespace })).Runs;
+    if (found === undefined) throw service.error("not_found", `${id} no longer matches the query.`);
+    if (found.Version !== Version || found.CreatedAt !== CreatedAt)
+      throw service.error("version_mismatch", `${id} has changed.`);
+  };
+}
+
 /** @returns false if the action does not apply to the run */
 async function change(service: StateApi, action: Action, id: string, selection: Selection): Promise<Work | boolean> {
   const { DryRun: isDryRun, Reason: reason, signal, by, requestId } = selection;
+  const checkMatch = matchCheckOf(service, selection);
   if (action === "retry" || action === "resume") {
     const { From, Now, DropSignals, Accept, IfPlan } = selection;
     const request = { From, Now, DropSignals, Accept, IfPlan, DryRun: isDryRun, Reason: reason };
-    const done = await repair(service, { verb: action, id, by, requestId, isByFilter: true }, request);
+    const done = await repair(service, { verb: action, id, by, requestId, isByFilter: true, checkMatch }, request);
     const { ID, Plan, Totals, Complete, Resumed } = done;
     return Resumed !== false && { ID, Plan, Totals, Complete: Complete || hasUnlisted(done) };
   }
-  const options = { reason, by, requestId };
+  const options = { reason, by, requestId, checkMatch };
   checkChange(service, id, action);
   if (isDryRun) return true;
   if (action === "cancel") return (await cancel(service, id, options)).Changed;
   if (action === "terminate") return terminate(service, id, options);
   invariant(signal !== undefined, "tell has a signal");
+  // A signal is no write to the run, so it cannot name the version that was checked.
+  if (checkMatch) await withRun(service, id, checkMatch);
   await tell(service, id, { ...signal, by, requestId });
   return true;
 }

@@ -15,6 +15,8 @@ import type { BriefOut } from "../../protocol/runs.js";
 interface Asked<Reason> {
   readonly reason?: Reason | undefined;
   readonly requestId?: string | undefined;
+  /** Refuses the run if it no longer matches the query that has found it. The write then names the checked version. */
+  readonly checkMatch?: ((view: RunView) => Promise<void>) | undefined;
 }
 
 /**
@@ -24,7 +26,7 @@ interface Asked<Reason> {
 export function cancel(
   service: StateApi,
   id: string,
-  { reason = null, ...asked }: Asked<Json> = {},
+  { reason = null, checkMatch, ...asked }: Asked<Json> = {},
 ): Promise<BriefOut> {
   const requestId = requestIdFor("cancel", asked.requestId);
   // The remembered response does not say what its write has done, so an idle request is remembered under a further ID.
@@ -33,6 +35,7 @@ export function cancel(
   // A cancellation needs no codec, so a missing key must not refuse it.
   return withRun(service.codec ? { ...service, codec: undefined } : service, id, async (view) => {
     const { status, state } = view;
+    await checkMatch?.(view);
     const asBefore = async (): Promise<BriefOut> => {
       const hasCancelled = idleId !== undefined && !(await isRepeated(service, state, idleId));
       return { ID: id, Changed: false, ...(hasCancelled && { Repeated: true }) };
@@ -45,7 +48,10 @@ export function cancel(
     const mayResume = select !== undefined && state.PausedReason !== terminatingReason;
     if (idleId && Close.length === 0 && !(await isRepeated(service, state, requestId)))
       await writeChange(service, state, {}, { requestId: idleId });
-    const response = await writeChange(service, state, { Close }, { requestId }).catch(lookAgainIfClosed(service));
+    const ifVersion = checkMatch && state.Version;
+    const response = await writeChange(service, state, { Close }, { requestId, ifVersion }).catch(
+      lookAgainIfClosed(service),
+    );
     // The run may stay paused, because `ResumeOn` acts only once and a stored run may lack it. A repeated request gets the
     // same status, but its resume has the same Request-Id and does nothing.
     if (mayResume && response.Status === "paused") await service.resume(id, { requestId });
@@ -65,13 +71,19 @@ const receivingTriesMax = 8;
  * @returns false if the run was terminated before
  * @throws `not_found`; `ended` if it has ended in another way
  */
-export async function terminate(service: StateApi, id: string, { reason, ...asked }: Asked<string>): Promise<boolean> {
+export async function terminate(
+  service: StateApi,
+  id: string,
+  { reason, checkMatch, ...asked }: Asked<string>,
+): Promise<boolean> {
   const requestId = requestIdFor("terminate", asked.requestId);
   let tries = 0;
   return withRun(service, id, async (view) => {
     const { state, status } = view;
+    await checkMatch?.(view);
     if (!hasEnded(view)) {
-      const ifVersion = tries++ < (awaitsValue(state) ? receivingTriesMax : exactTriesMax) ? state.Version : undefined;
+      const isExact = tries++ < (awaitsValue(state) ? receivingTriesMax : exactTriesMax) || checkMatch !== undefined;
+      const ifVersion = isExact ? state.Version : undefined;
       return isAfter(await storeEnd(service, view, { reason, requestId, ifVersion }), state);
     }
     if (status !== "terminated") return refuseEnded(service, view, requestId);

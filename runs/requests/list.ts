@@ -10,6 +10,10 @@ import { hiddenPrefixes, isHiddenFrom } from "../format/internal.js";
 import { prefixOf } from "../../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../../protocol/labels.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
+import type { RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
+import { present } from "../../protocol/frozen/present.js";
+import { stallOf } from "../views/problem.js";
+import { mayBeStuck } from "../views/waiting.js";
 import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../views/summary.js";
 import { nameLimit } from "./place.js";
 import type { StateApi, StateQuery } from "./service.js";
@@ -42,11 +46,27 @@ export async function listRuns(service: StateApi, query: RunQuery): Promise<Runs
   const workers = isDue
     ? await workersOf(service, query.type ? prefixOf(query.type) : (query.prefix ?? ""))
     : undefined;
-  const Runs = runs.map((view) => {
-    const Limit = nameLimit(service, view);
-    return { ...summaryOf(view, workers, service.hold?.(view.state.ID)), ...(Limit && { Limit }) };
-  });
+  const Runs: RunSummaryOut[] = [];
+  for (const view of runs) Runs.push(await listedRun(service, view, workers));
   return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
+}
+
+/** A run as a list shows it. */
+export async function listedRun(
+  service: StateApi,
+  view: RunView,
+  workers: readonly WorkerOut[] | undefined,
+): Promise<RunSummaryOut> {
+  const { status, state } = view;
+  const summary = summaryOf(view, workers, service.hold?.(state.ID));
+  const stall = status === "running" ? stallOf((await service.holder?.(state.ID))?.details) : undefined;
+  const Problem = stall ?? summary.Problem ?? (mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined);
+  return { ...summary, ...present({ Problem, Limit: nameLimit(service, view) }) };
+}
+
+/** Checks the parts of a filter that only the data of a run decides. @throws `encoded` */
+export function passesFilter(service: StateApi, view: RunView, query: RunQuery): boolean {
+  return hasStatus(view, query.status) && hasVersion(service, view, query);
 }
 
 interface Page {
@@ -82,14 +102,14 @@ function doneAndOwing(query: RunQuery): StateQuery {
 }
 
 async function findAmong(service: StateApi, states: StateQuery, query: RunQuery): Promise<Page> {
-  const { status, limit = limitDefault } = query;
+  const { limit = limitDefault } = query;
   const runs: RunView[] = [];
   for (let reads = 1, cursor = query.cursor === atStart ? undefined : query.cursor; ; reads++) {
     const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
     const { States, Cursor } = await service.listStates(asked);
     for (const state of States) {
       const view = isHiddenFrom(query, state.ID) ? undefined : await decodeRun(service, state);
-      if (view && hasStatus(view, status) && hasVersion(service, view, query)) runs.push(view);
+      if (view && passesFilter(service, view, query)) runs.push(view);
     }
     // A page of states also ends at a size, and after a long search.
     if (Cursor === null || runs.length >= limit || States.length < asked.limit || reads === readsMax)
@@ -99,7 +119,7 @@ async function findAmong(service: StateApi, states: StateQuery, query: RunQuery)
 }
 
 /** The query for the states among which these runs are. */
-function statesOf({ status, label = [], ...others }: RunQuery) {
+export function statesOf({ status, label = [], ...others }: RunQuery) {
   const mark = markValues.find((one) => one === status);
   const isDone = mark !== undefined || status === "completed";
   const ofState = isDone ? "done" : status;

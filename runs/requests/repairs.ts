@@ -18,10 +18,12 @@ interface Asked extends Pick<RepairOptions, "by" | "requestId"> {
   readonly id: string;
   /** Nobody has looked at this run. */
   readonly isByFilter?: boolean;
+  /** Refuses the run if it no longer matches the query that has found it. */
+  readonly checkMatch?: RepairOptions["checkRun"];
 }
 
 export async function repair(service: StateApi, asked: Asked, request: RepairRequest): Promise<RetryOut> {
-  const { verb, id, ...asker } = asked;
+  const { verb, id, checkMatch, ...asker } = asked;
   const { From: from, Step: step, Stored: outcome, DropSignals: dropsSignals } = request;
   const { DryRun: isDryRun, Reason: reason, Force: isForced, Accept: accepted, IfPlan: ifPlan } = request;
   if (verb !== "resume") checkChange(service, id, verb);
@@ -31,6 +33,7 @@ export async function repair(service: StateApi, asked: Asked, request: RepairReq
   const checkRun = async (view: RunView) => {
     // A retry with `Now` also reads the runs that this one awaits.
     if (view.state.ID !== id) return;
+    await checkMatch?.(view);
     await checkLibraryRun(service, view, verb, request);
     checkPlan?.(view);
   };

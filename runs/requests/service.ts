@@ -5,10 +5,11 @@ import type { HoldOut } from "../../protocol/holds.js";
 import type { ErrorCode } from "../../protocol/errors.js";
 import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/inspection.js";
 import type { Reference } from "../../protocol/large-values.js";
+import type { FoundRunsOut } from "../../protocol/queries.js";
 import type { CaseBody, MakeBody, PatchBody, PutBody, SpawnBody } from "../../protocol/requests.js";
 import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/responses.js";
 import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/responses.js";
-import type { RunProblemOut, WorkersOut } from "../../protocol/runs.js";
+import type { RunProblemOut, RunStatusFilter, WorkersOut } from "../../protocol/runs.js";
 import type { Holder } from "../format/run.js";
 import type { JournalIndex } from "../views/timeline.js";
 
@@ -35,6 +36,15 @@ export type StateQuery = {
   readonly cursor?: string | undefined;
   readonly limit?: number | undefined;
 };
+
+/** The fields mean the same as in the query of `GET /run/query`. */
+export interface RunSearch extends Omit<StateQuery, "data" | "counts"> {
+  readonly status?: RunStatusFilter | undefined;
+  readonly codeVersion?: string | undefined;
+  readonly where?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly id?: string | undefined;
+}
 
 /** A part of a journal or of a buffer. */
 export interface Slice {
@@ -131,6 +141,8 @@ export interface StateApi extends Operations {
   nowMs(): number;
   /** 32 hex digits that nobody can guess. */
   newSeed(): string;
+  /** A page of the runs that match a query. A client asks a node, because only nodes evaluate queries. */
+  queryRuns(search: RunSearch): Promise<FoundRunsOut>;
   /** This cache lives as long as the node or the client. */
   readonly indexes: JournalIndexes;
   /** Only a client has codecs. */

@@ -102,10 +102,14 @@ export function isOwing({ state, done, status }: RunView): boolean {
   return isEnd(status) && owedOf(state, done) !== undefined;
 }
 
+/** Undefined until a worker has chosen it, and if a codec hides it. */
+export function codeVersionOf({ run, done }: RunView): string | undefined {
+  return run && factsOf(run).isUnpinned ? undefined : (run ?? done)?.version || undefined;
+}
+
 export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefined, hold?: HoldOut): RunSummaryOut {
   const { state, space, run, done, codec, status } = view;
   const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
-  const CodeVersion = run && factsOf(run).isUnpinned ? undefined : (run ?? done)?.version;
   const Activity = run && taskOf(run)?.activity;
   const Labels = withoutMark(state.Labels);
   const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers, hold });
@@ -113,7 +117,7 @@ export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefin
     ID,
     Type: typeOf(ID),
     Status: status,
-    CodeVersion: CodeVersion || undefined,
+    CodeVersion: codeVersionOf(view),
     Activity,
     Parent: run?.parent === undefined ? undefined : space + run.parent,
     Labels: Object.keys(Labels).length > 0 ? Labels : undefined,

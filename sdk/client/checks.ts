@@ -19,6 +19,7 @@ import { actions, noForce } from "../../protocol/runs.js";
 import type { RetryRunOptions } from "./repairs.js";
 import type {
   ChangeRunsOptions,
+  CountRunsOptions,
   ForkOptions,
   GetRunOptions,
   ListRunsOptions,
@@ -146,15 +147,10 @@ const timeline: KindsOf<TimelineOptions> = {
   ...read,
 };
 const runStatus = oneOf(...statusFilters);
-const runs: KindsOf<ListRunsOptions> = {
-  ...filter,
-  codeVersion: either(text, atLeast(0)),
-  status: runStatus,
-  chan: text,
-  order,
-  counts: flag,
-  ...page,
-};
+const runFilter = { ...filter, codeVersion: either(text, atLeast(0)), status: runStatus, where: text, chan: text };
+const expressions = listOf("texts", text);
+const runs: KindsOf<ListRunsOptions> = { ...runFilter, columns: expressions, order, counts: flag, ...page };
+const runCount: KindsOf<CountRunsOptions> = { ...runFilter, by: expressions, ...read };
 const fork: KindsOf<ForkOptions> = {
   id: text,
   from: text,
@@ -215,6 +211,7 @@ const callChecks: Checks = {
   previewFork: { at: 1, kinds: fork, first: idOf },
   changeRuns: { at: 2, kinds: change, first: actionOf },
   listRuns: { at: 0, kinds: runs },
+  countRuns: { at: 0, kinds: runCount },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
   listQueues: { at: 0, kinds: { prefix: anyText, types: listOf("texts", text), ...read } },
   listLimits: { at: 0, kinds: { takes: flag, ...read } },
@@ -339,7 +336,7 @@ function actionOf(where: string, action: unknown, options: unknown, which: unkno
   )
     throw refusal(where, "only a retry and a resume take `ifPlan` and `accept`");
   const kinds: KindsOf<RunFilter> = withValues(
-    { type: text, prefix: text, labels: someLabels, status: runStatus, codeVersion: runs.codeVersion },
+    { type: text, prefix: text, labels: someLabels, status: runStatus, codeVersion: runs.codeVersion, where: text },
     which,
   );
   const own = problemsOf({ action }, { action: required(oneOf(...actions)) });

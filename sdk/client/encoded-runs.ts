@@ -113,6 +113,7 @@ function serviceOf(access: Access, options: ReadOptions): StateApi {
     error: (code, message, details = {}) => new SlctError(code, message, { status: statuses[code] ?? 409, details }),
     nowMs: () => clock.now(),
     newSeed,
+    queryRuns: (query) => requester.call("GET", "/run/query", options, { query: query as Query }),
     streamLength: (id, name, from) => streamLength(streamCalls(access), id, name, { ...options, from }),
     codec: {
       writes: codecs.length > 0,

@@ -12,11 +12,11 @@ const names =
   /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|receipt|changed|reopen|atend|inherit|limit|owed|cancelled|deleted)$/i;
 /** The fields that hold values of users. Nothing within them is renamed. */
 const values =
-  /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys|stored)$/i;
+  /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys|stored|columns)$/i;
 /** The fields that hold lists of selects. The ID of a select is not that of a state, so it is not renamed. */
 const selects = /^(selects|add)$/i;
 /** These routes cover all names unless they get a prefix. */
-const lists = /^\/(state|channel|events|findings|waits|timers|leases|run|workers|queues|limits)$/;
+const lists = /^\/(state|channel|events|findings|waits|timers|leases|run|run\/query|run\/count|workers|queues|limits)$/;
 
 interface Request {
   readonly method: string;

@@ -15,6 +15,8 @@ import type {
   RunStatusFilter,
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
+import { groupsMax, mergedGroups, mergedWarnings, tooManyGroups } from "../../protocol/queries.js";
+import type { FoundRunsOut, RunCountOut } from "../../protocol/queries.js";
 import type { Duration } from "../values/duration.js";
 import { summed } from "../../runs/views/totals.js";
 import type { Codecs } from "../values/codec.js";
@@ -69,7 +71,23 @@ export interface ListRunsOptions extends Omit<ListStatesOptions, "status" | "dat
   readonly codeVersion?: string | number;
   /** Only runs with this status. It can also be `open`, `retrying` or `owed`. */
   readonly status?: RunStatusFilter;
+  /** Only runs for which this query is true, such as `vars.total > 50`. docs/queries.md describes the language. */
+  readonly where?: string;
+  /** Up to 10 expressions, such as `vars.city`. Each run has their values in `Columns`. */
+  readonly columns?: readonly string[];
 }
+
+/** A page of `client.listRuns`. */
+export type RunList = FoundRunsOut & Pick<RunsOut, "Counts" | "Complete">;
+
+/** Options of `client.countRuns`. */
+export interface CountRunsOptions extends Omit<ListRunsOptions, "columns" | "counts" | "order" | "cursor" | "limit"> {
+  /** Up to 10 expressions, such as `vars.city` and `status`. Runs with the same values form a group. */
+  readonly by?: readonly string[];
+}
+
+/** The result of `client.countRuns`. */
+export type RunCount = Omit<RunCountOut, "Cursor">;
 
 /** Options of `client.fork` and `client.previewFork`. */
 export interface ForkOptions extends MutationOptions {
@@ -97,6 +115,8 @@ export interface RunFilter {
   readonly status?: RunStatusFilter;
   /** Only runs with this version of their workflow. */
   readonly codeVersion?: string | number;
+  /** Only runs for which this query is true. Each run is checked again when its turn comes. */
+  readonly where?: string;
 }
 
 /** Options of `client.changeRuns`. */
@@ -193,6 +213,17 @@ function reads(access: Access) {
 
 function lists(access: Access) {
   const { requester, codecs } = access;
+  const filterOf = (options: ListRunsOptions) => {
+    return { ...listQuery(requester, options), status: options.status, codeVersion: options.codeVersion?.toString() };
+  };
+  const searchOf = (options: ListRunsOptions) => {
+    return {
+      ...filterOf(options),
+      counts: undefined,
+      where: options.where,
+      namespace: requester.transport.namespace.name,
+    };
+  };
   return {
     /**
      * Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page.
@@ -204,19 +235,45 @@ function lists(access: Access) {
      * - `codeVersion` is not in the index, so add `type` and `status`. With it, a page can be empty and still have a
      *   `Cursor`, and a count reads at most 10,000 runs. For encoded runs, the client needs their codec.
      * - `codeVersion: 2` also finds the runs that version 2 has paused before they could move to it.
+     * - With `where`, a page can be empty and still have a `Cursor`. Count such runs with `countRuns`.
      */
-    async listRuns(options: ListRunsOptions = {}): Promise<RunsOut> {
-      const query = {
-        ...listQuery(requester, options),
-        status: options.status,
-        codeVersion: options.codeVersion?.toString(),
-      };
+    async listRuns(options: ListRunsOptions = {}): Promise<RunList> {
+      const query = filterOf(options);
+      const columns = options.columns?.join() || undefined;
+      if (options.where !== undefined || columns !== undefined) {
+        if (options.counts) throw new SlctError("bad_request", "listRuns cannot count a query. Call countRuns");
+        const search = { ...searchOf(options), columns };
+        return listed(codecs, await requester.call<FoundRunsOut>("GET", "/run/query", options, { query: search }));
+      }
       // A codec hides the versions from the nodes.
       if (query.codeVersion !== undefined && codecs.length > 0)
         return listed(codecs, await encodedRuns(access, options).list(query));
       return listed(codecs, await requester.call<RunsOut>("GET", "/run", options, { query }));
     },
+
+    /**
+     * Counts the runs that pass a filter, and groups them by the values of `by`. It reads all pages, so the count is whole.
+     * @throws SlctError `bad_request` for a mistake in a query, with its `Position` in `details`; `too_many` above
+     *   1,000 groups
+     */
+    async countRuns(options: CountRunsOptions = {}): Promise<RunCount> {
+      const query = { ...searchOf(options), by: options.by?.join() || undefined };
+      const ask = (page: Page) =>
+        requester.call<RunCountOut>("GET", "/run/count", options, { query: { ...query, ...page } });
+      let all: RunCount = { Count: 0, By: [], Groups: [] };
+      for await (const page of pages(ask, {})) {
+        const Groups = mergedGroups([...all.Groups, ...page.Groups]);
+        if (Groups.length > groupsMax) throw new SlctError("too_many", tooManyGroups);
+        all = { Count: all.Count + page.Count, By: page.By, Groups, ...warningsOf([all, page]) };
+      }
+      return plainView(all);
+    },
   };
+}
+
+function warningsOf(all: Parameters<typeof mergedWarnings>[0]): Pick<RunCount, "Warnings"> {
+  const Warnings = mergedWarnings(all);
+  return Warnings.length > 0 ? { Warnings } : {};
 }
 
 function roster({ requester }: Access) {
@@ -334,7 +391,8 @@ async function changeAll(
   filter: RunFilter,
   given: ChangeRunsOptions,
 ): Promise<RunsChangedOut> {
-  const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
+  const { type: Type, prefix: Prefix, labels: Labels, status: Status, where: Where } = filter;
+  const query = Where !== undefined && { Where, Namespace: access.requester.transport.namespace.name };
   const { dryRun = false, reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, rate, onProgress, cursor, ...options } = others;
   if (cursor !== undefined && options.requestId === undefined)
@@ -354,7 +412,7 @@ async function changeAll(
   const Reason = isHere ? reason : await encodeText(access.codecs[0], reason);
   const ask = ({ cursor: Cursor }: Page, DryRun: boolean) => {
     const Limit = DryRun ? changedMax : Math.min(changedMax, Math.max(1, Math.floor(burstMs / runMs)));
-    const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit };
+    const selection = { Type, Prefix, Labels, Status, CodeVersion, ...query, DryRun, Cursor, Limit };
     const body = { ...selection, Reason, From, Now, DropSignals, Accept: acceptedOf(given), IfPlan };
     if (isHere) return encodedRuns(access, { ...options, requestId }).changeAll(action, { ...body, signal });
     // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here.
@@ -398,6 +456,7 @@ function joined(all: readonly RunsChangedOut[], DryRun: boolean): RunsChangedOut
     Refused: all.flatMap(({ Refused }) => Refused),
     ...(all[0]?.Totals && { Totals, Complete: !isCut && all.every(({ Complete }) => Complete) }),
     ...(all[0]?.Plan !== undefined && { Plan: all.map(({ Plan }) => Plan).join("") }),
+    ...warningsOf(all),
     Cursor: null,
   };
 }
@@ -408,7 +467,7 @@ async function forPeople<T>(codecs: Codecs, out: T): Promise<T> {
 }
 
 /** A list may have runs of other codecs, which stay as they are. */
-async function listed(codecs: Codecs, page: RunsOut): Promise<RunsOut> {
+async function listed(codecs: Codecs, page: RunList): Promise<RunList> {
   const shown = page.Runs.map((run) => forPeople(codecs, run).catch(() => plainView(run)));
   return { ...page, Runs: await Promise.all(shown) };
 }

@@ -30,6 +30,9 @@ slct run start review --file report.json
 slct run ls --type order --status retrying
 slct run ls --type order --status open --code-version 1
 slct run ls --label tenant=acme --since 1h
+slct run ls --type order --where 'vars.city == "Berlin" && waiting > duration("10m")'
+slct run ls --type order --columns vars.city,vars.total
+slct run count --type order --by vars.city,status
 slct run show order/17 --watch
 slct run show order/17 --children --full
 slct run stream story/1 words
@@ -39,6 +42,7 @@ slct run tell --type order --label customer=7 blocked true --request-id block-7
 slct run ask subscription/4 changePlan '"pro"' --wait 30s
 slct run cancel order/17 --reason 'out of stock'
 slct run cancel --type order --label tenant=acme --dry-run
+slct run cancel --type order --where 'vars.city == "Berlin"' --dry-run
 slct run terminate order/17 --reason 'wrong version'
 slct run ls --type order --status paused -o name | slct run terminate -
 slct run retry order/17 --dry-run

@@ -5,7 +5,7 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { UsageError } from "./errors.js";
 
-const singleFilters = ["type", "prefix", "status", "code-version", "chan"];
+const singleFilters = ["type", "prefix", "status", "code-version", "chan", "where"];
 
 export function refuseUnclearFilters(command: CommandUnknownOpts): void {
   for (const name of [...singleFilters, "label"]) {

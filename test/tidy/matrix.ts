@@ -116,7 +116,7 @@ export const matrix: readonly Row[] = [
       /^migrations\/(gates|newer-fields)\.ts$/,
       /^select\/(types|command|outcome|restore|states\/run-state)\.ts$/,
       builtin,
-      /^(express|ajv|prom-client)(\/|$)/,
+      /^(express|ajv|prom-client|@marcbachmann\/cel-js)(\/|$)/,
     ],
     mayTypes: [/^cluster\/(node|links)\.ts$/, /^pino$/],
   },

@@ -11,6 +11,7 @@ const titles = {
   steps: "Large requests, with small ones at the same time",
   scale: "Scale",
   kept: "Runs that a node keeps: own memory is anonymous RSS; memory for each run is the growth in the second half",
+  queries: "Queries, and the latency of commits meanwhile",
   full: "Nodes that keep many runs, in turns with empty ones: CPU and tables written are for each run and node",
   backup: "Workflows with a continuous backup, at the same time as without one",
   guard: "Regression guard",

@@ -13,6 +13,7 @@ import { full } from "./runs/full.js";
 import { guard } from "./runs/guard.js";
 import { keptRuns } from "./runs/kept-runs.js";
 import { profileText } from "./runs/profile.js";
+import { queries } from "./runs/queries.js";
 import { scale } from "./runs/scale.js";
 import { steps } from "./runs/steps.js";
 import { suite } from "./runs/suite.js";
@@ -54,6 +55,8 @@ async function measureAll(options: BenchOptions, found: Found): Promise<void> {
       return scale((use, nodes) => onCluster(options, use, nodes === undefined ? {} : { nodes }), options, found);
     case "kept":
       return keptRuns((use, nodes = 1) => onCluster(options, use, { nodes, watchHeap: true }), options, found);
+    case "queries":
+      return onCluster(options, (cluster) => queries(cluster, options, found), { nodes: options.nodes[0] ?? 1 });
     case "full":
       return inDirectory(options, (dir) => full(dir, options, found));
     case "backup":

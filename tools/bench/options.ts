@@ -15,6 +15,7 @@ what, one of
   --steps          large requests: how long does each block a node, and how long do small requests wait?
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
+  --queries N      queries over N waiting runs: how long does each take, and how long do commits wait meanwhile?
   --full N         nodes with N runs, in turns with empty ones; --only takes
                    fill, rate, restart, check, join and member; --data keeps the filled store
   --backup URL     the workflows with an encrypted continuous backup to this URL, at the same time as without one
@@ -23,7 +24,7 @@ what, one of
 how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
-  --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs and --full (1)
+  --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs, --queries and --full (1)
   --seconds N        duration of each measurement (8; with --workflows 3 per round)
   --warmup N         seconds before each measurement that do not count (2; with --workflows 15 in all)
   --rounds N         with --backup, --steps and --scale (5), and with --workflows (3)
@@ -47,6 +48,7 @@ const modes = {
   steps: "steps",
   scale: "scale",
   "kept-runs": "kept",
+  queries: "queries",
   full: "full",
   backup: "backup",
   guard: "guard",
@@ -58,6 +60,7 @@ const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   backup: { warmup: "15", nodes: "1,3" },
   full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
+  queries: { nodes: "1" },
   workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
 };
 
@@ -156,6 +159,7 @@ function parseFlags(argv: readonly string[]) {
     steps: yes,
     scale: text,
     "kept-runs": text,
+    queries: text,
     full: text,
     backup: text,
     guard: yes,

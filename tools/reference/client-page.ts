@@ -8,7 +8,7 @@ import { page, sectionsOf, without } from "./markdown.js";
 const module = "sdk/client.ts";
 
 const sections = {
-  "Start and read runs": "start startAndTell run getTimeline getValue listRuns subscribe",
+  "Start and read runs": "start startAndTell run getTimeline getValue listRuns countRuns subscribe",
   Promises: "resolve reject heartbeat",
   "Fork and change runs": "previewRetry previewResume fork previewFork changeRuns",
   Limits: "listLimits setLimit listDefinitions removeDefinition putLimit free",

@@ -109,8 +109,8 @@ export function problemsPage(): string {
       ["code", "meaning", "what helps"],
       Object.entries(problems).map(([name, { meaning, remedy }]) => [code(name), meaning, remedy]),
     ),
-    "To resume all paused runs of a workflow, use `slct run resume --type order`. To list runs with a problem, use `slct run ls --status` with `retrying`, `paused` or `owed`.",
-    "A list does not show the problem `stuck`, but `slct findings` does. The search reads up to 300 runs. Of a limit it knows 10 holders, and those whose children wait there.",
+    "To resume all paused runs of a workflow, use `slct run resume --type order`. To list runs with a problem, use `slct run ls --status` with `retrying`, `paused` or `owed`, or a [query](../queries.md) such as `problem == 'stuck'`.",
+    "The search for the problem `stuck` reads up to 300 runs. Of a limit it knows 10 holders, and those whose children wait there.",
     "## Findings",
     "`slct findings` and [`GET /findings`](routes.md#get-findings) search the whole cluster. They report long waits after `older` seconds, by default 60. Each finding has one of these kinds:",
     table(

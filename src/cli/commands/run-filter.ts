@@ -4,6 +4,7 @@
 import { InvalidArgumentError, Option, type Command, type OptionValues } from "@commander-js/extra-typings";
 import { present } from "../../../protocol/frozen/present.js";
 import { parseBound } from "../../../protocol/limits.js";
+import { mergedWarnings } from "../../../protocol/queries.js";
 import { countText } from "../../../runs/views/phrase.js";
 import { planLength, plannedMax } from "../../../runs/format/repair.js";
 import { defaultStatus } from "../../../runs/views/summary.js";
@@ -27,6 +28,7 @@ export interface FilterOptions {
   readonly status?: RunStatusFilter;
   readonly codeVersion?: string;
   readonly label?: Readonly<Record<string, string>>;
+  readonly where?: string;
   readonly dryRun?: true;
   readonly yes?: true;
   readonly rate?: string;
@@ -49,6 +51,14 @@ export function statusOption() {
   return new Option("--status <status>", "only runs with this status").choices(statusFilters);
 }
 
+export function whereOption() {
+  return new Option("--where <query>", "only runs for which this query is true, such as 'vars.total > 50'");
+}
+
+export function warnOfQuery({ out }: Shell, pages: Parameters<typeof mergedWarnings>[0]): void {
+  for (const warning of mergedWarnings(pages)) out.warn(noteOf(warning));
+}
+
 export function addFilterOptions<Args extends unknown[], Options extends OptionValues>(
   command: Command<Args, Options>,
 ): void {
@@ -57,6 +67,7 @@ export function addFilterOptions<Args extends unknown[], Options extends OptionV
   command.addOption(statusOption());
   command.option("--code-version <version>", "only runs with this version of their workflow", key);
   command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
+  command.addOption(whereOption());
   command.option("--dry-run", "change nothing, and print what would happen");
   command.option("-y, --yes", "do not ask for confirmation before a filter is applied");
   command.option("--rate <rate>", "with a filter: change at most this many runs in a time, such as 50/s", rateText);
@@ -70,8 +81,8 @@ function rateText(text: string): string {
   throw new InvalidArgumentError("Write a count and a time, such as 50/s or 100/15m.");
 }
 
-export function hasFilter({ type, prefix, status, codeVersion, label }: FilterOptions): boolean {
-  return (type ?? prefix ?? status ?? codeVersion ?? label) !== undefined;
+export function hasFilter({ type, prefix, status, codeVersion, label, where }: FilterOptions): boolean {
+  return (type ?? prefix ?? status ?? codeVersion ?? label ?? where) !== undefined;
 }
 
 /** @throws UsageError if a command for IDs has an option that needs a filter */
@@ -97,7 +108,7 @@ interface Change extends ChangeRunsOptions {
 /** @returns the exit code */
 export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions, change: Change): Promise<number> {
   const { client, invocation, out } = shell;
-  const { type, prefix, status, codeVersion, label: labels, dryRun = false, yes, rate, cursor } = options;
+  const { type, prefix, status, codeVersion, label: labels, where, dryRun = false, yes, rate, cursor } = options;
   const { requestId = randomHex(8) } = options;
   const { afterRefusals, ...given } = change;
   if (cursor !== undefined && options.requestId === undefined)
@@ -108,6 +119,7 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
     status,
     codeVersion: codeVersion || undefined,
     labels,
+    where,
   });
   // A page of changes can take longer than other requests.
   const details = { ...given, ...present({ rate, cursor, requestId }), ...(await shell.patient()) };
@@ -116,6 +128,7 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
   if (!dryRun && !yes && invocation.stdin.isTTY) {
     const seen = await client.changeRuns(verb, filter, { ...details, dryRun: true });
     const { length } = seen.Changed;
+    if (length > 0) warnOfQuery(shell, [seen]);
     if (length > 0) invocation.stderr.write(totalsText(seen));
     if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, invocation))) return 1;
     // More runs than a plan can name are confirmed only by their totals.
@@ -133,6 +146,7 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
     client.changeRuns(verb, filter, { ...details, ifPlan, dryRun, onProgress }),
   );
   const { Changed, Refused } = changed;
+  warnOfQuery(shell, [changed]);
   if (changed.Plan) await reportPlan(shell, verb, changed, changed.Plan);
   if (Refused.length > 0 && !dryRun && afterRefusals)
     out.warn(noteOf(`${afterRefusals} ${option("request-id", requestId)}`));
@@ -144,7 +158,7 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
 /** How many runs the change would reach now. Undefined if the counts of the index do not tell that. */
 async function countReached({ client, signal }: Shell, verb: Verb, filter: RunFilter, { now }: Change) {
   const { status = defaultStatus(verb, { Now: now }), codeVersion, ...names } = filter;
-  if (now || codeVersion !== undefined) return undefined;
+  if (now || (codeVersion ?? names.where) !== undefined) return undefined;
   const { Counts, Complete } = await client.listRuns({ ...names, counts: true, limit: 1, signal });
   if (!Counts || !Complete) return undefined;
   return status === "open" ? Counts.pending + Counts.running + Counts.waiting + Counts.paused : Counts[status];

@@ -21,14 +21,15 @@ import { addExport } from "./run-export.js";
 import { addFork, addReset, addSettle } from "./run-repairs.js";
 import { addAsk, addTell } from "./run-signals.js";
 import { addStream } from "./run-stream.js";
-import { addList, addShow } from "./run-views.js";
+import { addCount, addList } from "./run-lists.js";
+import { addShow } from "./run-views.js";
 import { addHistory, addWhy } from "./why.js";
 
 const priorityMax = 999_999_999;
 
 const groups: Readonly<Record<string, readonly ((run: Command) => void)[]>> = {
   "Start and use:": [addStart, addTell, addAsk, addResult, addVars, addStream],
-  "Inspect:": [addList, addShow, addWhy, addHistory, addCheck, addExport],
+  "Inspect:": [addList, addCount, addShow, addWhy, addHistory, addCheck, addExport],
   "Stop and repair:": [addChanges, addSettle, addReset, addFork],
 };
 

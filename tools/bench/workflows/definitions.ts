@@ -82,4 +82,28 @@ export const courier = workflow("courier", { version: 1 }, (p, { city, fleet, co
   }),
 );
 
-export const workflows = [chain, fanOut, signalled, page, inTurn, atOnce, paged, queued, order, poll, parcel, courier];
+/** Waits with variables, so that queries have something to read. */
+export const delivery = workflow(
+  "delivery",
+  { version: 1, signals: { delivered: typed<null>() } },
+  async (p, input: { city: string; total: number }) => {
+    Object.assign(p.vars, input, { stage: await p.step("pack", () => "packed") });
+    await p.select({ delivered: p.inbox("delivered") });
+  },
+);
+
+export const workflows = [
+  delivery,
+  chain,
+  fanOut,
+  signalled,
+  page,
+  inTurn,
+  atOnce,
+  paged,
+  queued,
+  order,
+  poll,
+  parcel,
+  courier,
+];

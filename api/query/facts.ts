@@ -1,0 +1,165 @@
+/**
+ * A run as a query sees it. Each name of language.ts is a getter.
+ *
+ * The problem of a run costs much more than the other names. So its getter throws if nobody has looked for the problem,
+ * and the scan does that only if CEL cannot decide by the other operands.
+ */
+import { readRuleId } from "../../protocol/frozen/limits.js";
+import { cancelSelect, resultOwner, splitId } from "../../protocol/frozen/names.js";
+import { markLabel } from "../../protocol/labels.js";
+import { inboxName, isInboxOf, isPromiseOf, localName, ownerOf } from "../../protocol/names.js";
+import { requestNameIn, typeOf, writtenPart } from "../../protocol/names.js";
+import type { Json } from "../../protocol/responses.js";
+import type { RunSummaryOut } from "../../protocol/runs.js";
+import { isEnd } from "../../runs/views/summary.js";
+import type { Case, State } from "../../select/types.js";
+import { splitLabel } from "../wire/traits.js";
+import type { Outline } from "./outline.js";
+import { celValueOf, durationOf } from "./values.js";
+
+/** What all runs of one request share. */
+export interface Scope {
+  readonly nowMs: number;
+  /** The namespace that names are written without, with its colon. */
+  readonly space: string;
+  /** The variables that the expressions name. */
+  readonly variables: readonly string[];
+  /** The string literals of the expressions. */
+  readonly texts: readonly string[];
+}
+
+/** What is known of a run besides its record. */
+export interface Details {
+  /** Absent only for an open run, if no expression needs its version. */
+  readonly outline?: Outline | undefined;
+  readonly summary?: RunSummaryOut;
+}
+
+/** Why a getter has thrown: the summary is not loaded, or a codec hides the value. */
+export type Lack = "summary" | "codec";
+
+const unknown = new Error("the value is not known");
+const decoder = new TextDecoder();
+
+export class Facts {
+  readonly state: State;
+  readonly details: Details;
+  readonly vars = new Map<string, unknown>();
+  lack: Lack | undefined;
+  readonly #scope: Scope;
+
+  constructor(state: State, scope: Scope, details: Details) {
+    this.state = state;
+    this.details = details;
+    this.#scope = scope;
+    if (state.vars === undefined || scope.variables.length === 0) return;
+    const all = JSON.parse(decoder.decode(state.vars)) as Readonly<Record<string, Json>>;
+    for (const name of scope.variables)
+      if (Object.hasOwn(all, name)) this.vars.set(name, celValueOf(all[name] ?? null));
+  }
+
+  has(path: readonly string[]): boolean {
+    let value: unknown = path[0] === "vars" ? this.vars : this.labels;
+    for (const key of path.slice(1)) value = value instanceof Map ? value.get(key) : undefined;
+    return value !== undefined;
+  }
+
+  get id(): string {
+    return localName(this.state.id, this.#scope.space);
+  }
+
+  get workflow(): string {
+    return typeOf(this.id);
+  }
+
+  get status(): string {
+    return this.details.outline?.status ?? this.state.status;
+  }
+
+  get version(): string {
+    return this.details.outline?.version ?? this.#lacks("codec");
+  }
+
+  get problem(): string {
+    const { Problem, Codec, EndedAt } = this.details.summary ?? this.#lacks("summary");
+    const isRetrying = Codec !== undefined && !EndedAt && this.state.labels?.includes(`${markLabel}=retrying`);
+    return Problem?.Code ?? (isRetrying ? "retrying" : "");
+  }
+
+  get error(): string {
+    const { outline } = this.details;
+    return outline ? (outline.error ?? this.#lacks("codec")) : "";
+  }
+
+  get labels(): Map<string, string> {
+    return new Map(this.state.labels?.map(splitLabel).filter(([name]) => name !== markLabel));
+  }
+
+  get created(): Date {
+    return new Date(this.state.createdAtMs);
+  }
+
+  get updated(): Date {
+    return new Date(this.state.updatedAtMs);
+  }
+
+  get ended(): Date {
+    const { outline } = this.details;
+    if (!outline || !isEnd(outline.status)) throw unknown;
+    return this.updated;
+  }
+
+  get now(): Date {
+    return new Date(this.#scope.nowMs);
+  }
+
+  get age() {
+    return this.#since(this.state.createdAtMs);
+  }
+
+  get waiting() {
+    const { status, selects, updatedAtMs } = this.state;
+    if (status === "waiting") return this.#since(updatedAtMs);
+    if (status !== "pending") return durationOf(0);
+    return this.#since(selects.reduce((first, { result }) => Math.min(first, result?.atMs ?? first), updatedAtMs));
+  }
+
+  get waits(): Waits {
+    const waits: Waits = { signals: [], requests: [], runs: [], channels: [], limits: [], promise: false };
+    for (const { id, result, cases } of this.state.selects)
+      if (id !== cancelSelect && result === undefined) for (const one of cases) this.#addWait(waits, one);
+    return waits;
+  }
+
+  #addWait(waits: Waits, one: Case): void {
+    const { id } = this.state;
+    const { space, texts } = this.#scope;
+    if (one.op === "time") waits.until = new Date(Math.min(one.deadlineMs, waits.until?.getTime() ?? Infinity));
+    if (one.op === "take")
+      for (const { limit } of one.needs)
+        waits.limits.push(writtenPart(readRuleId(splitId(limit).id)?.name ?? localName(limit, space), texts));
+    if ((one.op !== "send" && one.op !== "recv") || one.chan === null) return;
+    const { chan } = one;
+    const owner = resultOwner(chan) ?? ownerOf(chan);
+    const request = requestNameIn(chan);
+    if (owner === undefined) waits.channels.push(localName(chan, space));
+    else if (owner !== id) waits.runs.push(localName(owner, space));
+    else if (request !== undefined) waits.requests.push(writtenPart(request, texts));
+    else if (isInboxOf(id, chan)) waits.signals.push(inboxName(id, chan, texts));
+    else if (isPromiseOf(id, chan)) waits.promise = true;
+  }
+
+  #since(ms: number) {
+    return durationOf(Math.max(0, Math.floor(this.#scope.nowMs - ms)));
+  }
+
+  #lacks(lack: Lack): never {
+    this.lack = lack;
+    throw unknown;
+  }
+}
+
+type Waits = Record<"signals" | "requests" | "runs" | "channels" | "limits", string[]> & {
+  promise: boolean;
+  until?: Date;
+};
