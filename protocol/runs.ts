@@ -126,6 +126,8 @@ export interface RunSummaryOut {
   /** In a list, only the beginning of `Message`, `Code` and `Class`. */
   readonly Error?: ErrorOut;
   readonly Problem?: RunProblemOut;
+  /** Only in a list: a run that this one awaits, directly or not, and why that does not continue. Up to four are examined. */
+  readonly Blocker?: { readonly ID: string; readonly Message: string };
   readonly Limit?: LimitWaitOut;
   readonly PausedReason?: string;
   /** The codec that hides the data of this run from the nodes. */

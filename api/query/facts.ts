@@ -38,7 +38,8 @@ export interface Details {
 /** Why a getter has thrown: the summary is not loaded, or a codec hides the value. */
 export type Lack = "summary" | "codec";
 
-const unknown = new Error("the value is not known");
+/** A getter throws this for a value that the run lacks. */
+export const unknown = new Error("the value is not known");
 const decoder = new TextDecoder();
 
 export class Facts {

@@ -10,6 +10,7 @@ import { failureWarning } from "../../protocol/queries.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { isHiddenFrom } from "../../runs/format/internal.js";
+import { awaitedBy, withBlocker } from "../../runs/requests/blocker.js";
 import { listedRun, passesFilter } from "../../runs/requests/list.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { workersOf } from "../../runs/requests/states.js";
@@ -231,15 +232,16 @@ export class Scan {
   /** Undefined if the state is no run, or does not pass the filter. */
   async #withSummary(id: string): Promise<Facts | undefined> {
     const service = this.#service;
-    const { filter, prefix } = this.#plan;
+    const { filter, states, listsRuns } = this.#plan;
     const { record } = await this.#exchange.api.node.state(id, local);
     if (record === undefined) return undefined;
     const text = joinChunks(stateChunks(lightened(record.state), record.data)).toString();
     const view = viewOf(JSON.parse(text) as StateOut);
     if (view === undefined || !passesFilter(service, view, filter)) return undefined;
     const isDue = view.status === "pending" || view.status === "running";
-    const workers = isDue ? await (this.#workers ??= workersOf(service, prefix)) : undefined;
-    const summary = await listedRun(service, view, workers);
+    const workers = isDue ? await (this.#workers ??= workersOf(service, states.prefix)) : undefined;
+    const listed = await listedRun(service, view, workers);
+    const summary = listsRuns ? await withBlocker(service, listed, awaitedBy(view)) : listed;
     return new Facts(record.state, this.#scope, { summary, outline: outlineOf(view) });
   }
 

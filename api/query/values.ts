@@ -6,6 +6,10 @@ import { isBigInt, plainView, type Form } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { timeIn } from "./language.js";
 
+/** Anybody can write a form. One beyond these sizes has its plain view. */
+const digitsMax = 1000;
+const secondsMax = 1e15;
+
 export function durationOf(ms: number): Duration {
   return new Duration(Math.trunc(ms / 1000), Math.round((ms % 1000) * 1_000_000));
 }
@@ -17,8 +21,8 @@ export function celValueOf(json: Json): unknown {
 /** The forms that CEL has a type for. All others have their plain view. */
 function typedView(form: Form): unknown {
   const { $slct: name, value } = form;
-  if (isBigInt(form)) return BigInt(form.value);
-  if (name === "duration" && Number.isFinite(value)) return durationOf(Number(value) * 1000);
+  if (isBigInt(form) && form.value.length <= digitsMax) return BigInt(form.value);
+  if (name === "duration" && typeof value === "number" && Math.abs(value) < secondsMax) return durationOf(value * 1000);
   if (typeof value !== "string") return undefined;
   if (name === "decimal" || name === "number") return Number(value);
   const ms = name === "date" || name === "datetime" ? timeIn(value) : NaN;

@@ -6,7 +6,7 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import { plainSummary, type Expression } from "./compile.js";
-import type { Facts, Lack } from "./facts.js";
+import { unknown, type Facts, type Lack } from "./facts.js";
 import { jsonOf } from "./values.js";
 
 export interface Verdict {
@@ -41,8 +41,8 @@ function attempt(facts: Facts, { evaluate }: Expression): Verdict & { readonly v
   try {
     return { value: evaluate(facts) };
   } catch (error) {
-    const { code, summary } = error as { readonly code?: string; readonly summary?: string };
-    const isMissing = summary === undefined || code === "no_such_key" || code === "index_out_of_bounds";
+    const { code, message, summary = message } = error as Error & { readonly code?: string; readonly summary?: string };
+    const isMissing = error === unknown || code === "no_such_key" || code === "index_out_of_bounds";
     return { lack: facts.lack, failure: isMissing ? undefined : plainSummary(summary.slice(0, failureLengthMax)) };
   }
 }

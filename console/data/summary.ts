@@ -27,17 +27,17 @@ export const runFilters = [
   "terminated",
 ] as const;
 
-/** `text` is the number of one status, or of all. */
-export type Counts<S> = { readonly text: (status?: S) => string; readonly total: number };
+/** `text` is the sum of some statuses, or of all. */
+export type Counts<S> = { readonly text: (...some: S[]) => string; readonly total: number };
 
-function countsOf<S extends string>(
+export function countsOf<S extends string>(
   parts: { Counts?: Partial<Record<S, number>>; Complete?: boolean }[],
   all: readonly S[],
 ): Counts<S> {
   const sum = (some: readonly S[]) =>
     parts.flatMap(({ Counts }) => some.map((one) => Counts?.[one] ?? 0)).reduce((a, b) => a + b, 0);
   const orMore = parts.every(({ Complete }) => Complete) ? "" : "+";
-  return { text: (status) => sum(status ? [status] : all).toLocaleString("en") + orMore, total: sum(all) };
+  return { text: (...some) => sum(some.length > 0 ? some : all).toLocaleString("en") + orMore, total: sum(all) };
 }
 
 export type RunFilter = { prefix?: string; label?: string[]; since?: number | string; before?: number | string };

@@ -23,11 +23,12 @@ export function Strip<S extends Glyph>({ of, counts, current, urlOf }: StripProp
 }
 
 /** A run whose step is retried has that as its status, since its wait is no ordinary one. */
-export function RunStatus({ run: { Status, Problem } }: { run: RunSummaryOut }) {
+export function RunStatus({ run: { Status, Problem, Blocker } }: { run: RunSummaryOut }) {
   const status = Problem?.Code === "retrying" && Status !== "paused" ? "retrying" : Status;
+  const isStuck = Problem?.Code === "stuck" || Blocker !== undefined;
   return (
     <span class="status">
-      <Icon of={status} /> {status}
+      <Icon of={isStuck ? "problem" : status} /> {status}
     </span>
   );
 }

@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { pace, readList, refresh, useLive, type Source } from "../data/live.js";
 import { route, setQuery } from "../data/route.js";
 import { Button, Progress } from "./page.js";
+import { usePosition } from "./position.js";
 
 /** The cell under each heading. */
 export type Columns<T> = Record<string, (item: T) => ComponentChild>;
@@ -38,7 +39,7 @@ export function Table<T>(props: { columns: Columns<T>; items: readonly T[] | und
 }
 
 export const List = <T,>(props: ListProps<T>) => (
-  <table class={`list ${props.look ?? ""}`}>
+  <table ref={usePosition()} class={`list ${props.look ?? ""}`}>
     {headings(props.columns)}
     <Page key={JSON.stringify(props.source)} {...props} />
   </table>

@@ -1,12 +1,14 @@
 /** The list of runs, with counts, filters that are kept in the address, and actions on marked rows. */
 import { useMemo } from "preact/hooks";
-import { present } from "../../protocol/frozen/present.js";
-import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
-import type { RunSummaryOut } from "../../protocol/runs.js";
+import type { FoundRunOut } from "../../protocol/queries.js";
+import { runStatuses, statusFilters, type RunStatusFilter, type RunSummaryOut } from "../../protocol/runs.js";
+import { isEnd } from "../../runs/views/summary.js";
+import { excerpt } from "../data/json.js";
 import { pace, startAt, useLive } from "../data/live.js";
 import { route, runsUrl, runUrl, setQuery, urlWith } from "../data/route.js";
+import { columnsIn, countRuns, searchOf } from "../data/runs.js";
 import { rights } from "../data/session.js";
-import { isIndexed, readRunCounts, runFilters, useFinding, useSummary, type RunFilter } from "../data/summary.js";
+import { isIndexed, runFilters, useFinding, useSummary, type Counts } from "../data/summary.js";
 import { useMarks } from "../parts/buttons.js";
 import { StateLink } from "../parts/names.js";
 import { Button, Head, Link } from "../parts/page.js";
@@ -23,79 +25,111 @@ const periods = {
   "7d": "Last 7 days",
 };
 
-/** A duration counts back from now. The node reads any other time, or says what is wrong with it. */
-function instant(text: string): number | string {
-  const agoMs = /^\d+$/.test(text) || ambiguityOf(text) ? undefined : parseDuration(text);
-  return agoMs === undefined ? text : Math.max(0, Math.floor(Date.now() - agoMs));
-}
-
-function filterOf({ q = "", type = "", label = "", since, before }: Record<string, string>): RunFilter {
-  const start = type.trim() && `${type.trim()}/`;
-  return present({
-    prefix: prefixOf(start, q),
-    label: label.trim() ? label.trim().split(/\s*,\s*(?=[^,=]+=)/) : undefined,
-    since: since ? instant(since) : undefined,
-    before: before ? instant(before) : undefined,
-  });
-}
-
-/** If a type is chosen, the user may type the ID with or without that type. */
-function prefixOf(typePrefix: string, typed: string): string {
-  if (typed.startsWith(typePrefix)) return typed;
-  return typePrefix.startsWith(typed) ? typePrefix : typePrefix + typed;
-}
+const openStatuses = runStatuses.filter((one) => !isEnd(one));
 
 export function Runs() {
-  const { status = "", ...query } = route.use().query;
-  const { since = "", type = "" } = query;
-  const filter = useMemo(() => filterOf(query), [JSON.stringify(query)]);
-  const order = isIndexed(filter.prefix ?? "") ? "newest" : "id";
-  const from = startAt(filter.prefix);
-  const source = { path: "/run", member: "Runs", query: { ...filter, order, status: status || undefined }, from };
-  const counted = useLive((get) => readRunCounts(get, filter), pace.steady, filter);
-  const counts = counted.error?.status ? undefined : counted.data;
+  const { status = "", columns: chosen = "", ...query } = route.use().query;
+  const { search, mistakeText } = useMemo(() => searchOf(query), [JSON.stringify(query)]);
+  const titles = columnsIn(chosen);
+  const order = isIndexed(search.prefix ?? "") ? "newest" : "id";
+  const path = search.where === undefined && titles.length === 0 ? "/run" : "/run/query";
+  const asked = { ...search, order, status: status || undefined, columns: titles.join() || undefined };
+  const source = { path, member: "Runs", query: asked, from: startAt(search.prefix) };
+  // After a change of the filter, the last counts belong to another one.
+  const counted = useLive(async (get) => ({ search, ...(await countRuns(get, search)) }), pace.steady, search);
+  const isCurrent = JSON.stringify(counted.data?.search) === JSON.stringify(search);
+  const counts = counted.error?.status || !isCurrent ? undefined : counted.data;
+  const mistake = counted.error?.details["Position"] === undefined ? undefined : mistakeText(counted.error.message);
   const { mark, bar } = useMarks(markedActions, "run");
-  const Run = (run: RunSummaryOut) => [mark(run), <StateLink id={run.ID} to={runUrl(run.ID)} />];
-  const { needs } = useSummary();
-  const needsText = count(needs, "thing needs you", "things need you");
+  const Run = (run: FoundRunOut) => [mark(run), <StateLink id={run.ID} to={runUrl(run.ID)} />];
+  const own = titles.map((title) => [title, (run: FoundRunOut) => <Cell title={title} run={run} />] as const);
   const isFiltered = status !== "" || Object.values(query).some(Boolean);
   return (
     <>
-      <Head
-        title={counts ? `${counts.text()} ${counts.total === 1 ? "run" : "runs"}` : "Runs"}
-        text={`${status ? `The ${status} ones` : "All"}, ${order === "id" ? "by ID" : "latest change first"}.`}
-      >
-        {needs > 0 && <Link text={needsText} to="#/overview" look="button bad" />}
-        {rights.get()?.Write.length !== 0 && <Button text="Start a run…" run={() => askToStart(type)} />}
-      </Head>
+      <Heading status={status} counts={counts} order={order} />
       <div class="filters">
-        <Filter hint="Beginning of an ID" label="ID" />
-        <Filter name="type" hint="Type" label="Type" />
-        <Filter name="label" hint="label=value" label="Labels" />
-        <select
-          aria-label="Last change"
-          value={since}
-          onChange={(event) => setQuery({ since: event.currentTarget.value })}
-        >
-          {Object.entries({ [since]: `Since ${since}`, ...periods }).map(([value, text]) => (
-            <option value={value}>{text}</option>
-          ))}
-        </select>
+        <Filters />
+        {mistake && (
+          <p class="bad" role="alert">
+            {mistake}
+          </p>
+        )}
+        {query["where"] && counts?.warnings.map((warning) => <p class="soft">{warning}</p>)}
         <div class="box">
           <Strip of={runFilters} counts={counts} current={status} urlOf={urlWith} />
         </div>
       </div>
       {bar}
-      <div class="box">
-        <List
-          look="runs"
-          columns={{ Run, ...columns }}
-          source={source}
-          keyOf={({ ID }) => ID}
-          empty={isFiltered ? noMatch : noRuns(!!counts?.total)}
-        />
-      </div>
+      {!mistake && (
+        <div class="box">
+          <List
+            look={own.length > 0 ? "runs chosen" : "runs"}
+            columns={{ Run, ...columns, ...(own.length > 0 ? Object.fromEntries(own) : times) }}
+            source={source}
+            keyOf={({ ID }) => ID}
+            empty={isFiltered ? noMatch : noRuns(!!counts?.total)}
+          />
+        </div>
+      )}
     </>
+  );
+}
+
+function Heading({
+  status,
+  counts,
+  order,
+}: {
+  status: string;
+  counts?: Counts<RunStatusFilter> | undefined;
+  order: string;
+}) {
+  const { needs } = useSummary();
+  const { type = "", q, label, where, since, before } = route.use().query;
+  const all = [type, q, label, where, since, before].some(Boolean) ? "Those that match" : "All";
+  const number = counts?.text(...(status === "open" ? openStatuses : statusFilters.filter((one) => one === status)));
+  return (
+    <Head
+      title={number ? `${number} ${number === "1" ? "run" : "runs"}` : "Runs"}
+      text={`${status ? `The ${status} ones` : all}, ${order === "id" ? "by ID" : "latest change first"}.`}
+    >
+      {needs > 0 && (
+        <Link text={count(needs, "thing needs you", "things need you")} to="#/overview" look="button bad" />
+      )}
+      {rights.get()?.Write.length !== 0 && <Button text="Start a run…" run={() => askToStart(type)} />}
+    </Head>
+  );
+}
+
+function Filters() {
+  const { since = "" } = route.use().query;
+  return (
+    <>
+      <Filter hint="ID, or a part of it" label="ID" />
+      <Filter name="type" hint="Type" label="Type" />
+      <Filter name="label" hint="label=value" label="Labels" />
+      <select
+        aria-label="Last change"
+        value={since}
+        onChange={(event) => setQuery({ since: event.currentTarget.value })}
+      >
+        {Object.entries({ [since]: `Since ${since}`, ...periods }).map(([value, text]) => (
+          <option value={value}>{text}</option>
+        ))}
+      </select>
+      <Filter name="where" hint='Query: vars.total > 50 && waiting > duration("10m")' label="Query" />
+      <Filter name="columns" hint="Columns: vars.city, vars.total" label="Columns" />
+    </>
+  );
+}
+
+function Cell({ title, run: { Columns } }: { title: string; run: FoundRunOut }) {
+  const value = Columns?.[title] ?? "–";
+  const text = typeof value === "string" ? value : excerpt(value);
+  return (
+    <span class="cell" data-title={title} title={text}>
+      {text}
+    </span>
   );
 }
 
@@ -117,16 +151,21 @@ const columns: Columns<RunSummaryOut> = {
     CodeVersion && !Activity && <small> v{CodeVersion}</small>,
   ],
   "Problem or error": (run) => <Trouble run={run} />,
+};
+
+/** Chosen columns take the place of these. */
+const times: Columns<RunSummaryOut> = {
   Started: ({ CreatedAt }) => <Moment at={CreatedAt} />,
   Duration: ({ CreatedAt, EndedAt }) => <Lasted from={CreatedAt} to={EndedAt} />,
 };
 
-function Trouble({ run: { ID, Status, Problem, Error, PausedReason, Limit } }: { run: RunSummaryOut }) {
+function Trouble({ run: { ID, Status, Problem, Blocker, Error, PausedReason, Limit } }: { run: RunSummaryOut }) {
   const finding = useFinding(({ Members }) => Members.includes(ID));
-  const text = Problem?.Message ?? Error?.Message ?? PausedReason ?? (finding ? undefined : Limit?.Message);
+  const blocked = Blocker && `Waits for ${Blocker.ID}: ${Blocker.Message}`;
+  const text = Problem?.Message ?? blocked ?? Error?.Message ?? PausedReason ?? (finding ? undefined : Limit?.Message);
   if (text === undefined) return Status === "waiting" && finding && brief(finding);
   return (
-    <span class={Problem || Status === "failed" ? "bad" : "soft"} title={text}>
+    <span class={(Problem ?? Blocker) || Status === "failed" ? "bad" : "soft"} title={text}>
       {text}
     </span>
   );

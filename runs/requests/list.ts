@@ -15,6 +15,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { stallOf } from "../views/problem.js";
 import { mayBeStuck } from "../views/waiting.js";
 import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../views/summary.js";
+import { awaitedBy, withBlocker } from "./blocker.js";
 import { nameLimit } from "./place.js";
 import type { StateApi, StateQuery } from "./service.js";
 import { apart, checkReadable, decodeRun, workersOf } from "./states.js";
@@ -47,7 +48,8 @@ export async function listRuns(service: StateApi, query: RunQuery): Promise<Runs
     ? await workersOf(service, query.type ? prefixOf(query.type) : (query.prefix ?? ""))
     : undefined;
   const Runs: RunSummaryOut[] = [];
-  for (const view of runs) Runs.push(await listedRun(service, view, workers));
+  for (const view of runs)
+    Runs.push(await withBlocker(service, await listedRun(service, view, workers), awaitedBy(view)));
   return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
 }
 

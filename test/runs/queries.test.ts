@@ -34,6 +34,14 @@ async function openShop(): Promise<void> {
   });
   await cluster.advance("15m");
   await startOrders({ c: { city: "Rome", total: 70.5 }, d: { total: "many" }, e: { fails: true }, f: {} });
+  const Vars = {
+    ...(await cluster.client.run("order/c").vars()),
+    price: { $slct: "decimal", value: "9.99" },
+    grace: { $slct: "duration", value: 1.5 },
+    paid: { $slct: "datetime", value: "2020-01-01T10:00:00.000001+02:00" },
+  };
+  const { Version: ifVersion } = await cluster.client.getState("order/c");
+  await cluster.client.patchState("order/c", { Vars, Amend: true }, { ifVersion });
   await cluster.client.run("order/f").cancel();
   await cluster.client.putState("order/plain", { Data: 1, Vars: { city: "Berlin" } });
   await cluster.untilQuiescent();
@@ -84,6 +92,7 @@ test("a run matches if the query is true for it", async () => {
     'vars.items.exists(item, item.sku == "x")': "a",
     'vars.city.matches("^R.me$")': "c",
     'labels.tenant == "acme"': "a",
+    'vars.price > 9.5 && vars.grace < duration("1m") && vars.paid < now': "c",
     'labels.slct == "cancelled"': "",
     'id == "order/b" && workflow == "order" && version == "2"': "b",
     'workflow == "other"': "",
@@ -204,6 +213,9 @@ test("a query sees the waits and the problem of a run", async () => {
   };
   expect(await keysOf(Object.keys(expected))).toEqual(expected);
   expect((await cluster.client.listRuns({ prefix: "job/t" })).Runs[0]?.Problem?.Code).toBe("stuck");
+  const Blocker = { ID: "unserved/u", Message: "No worker polls for app:unserved." };
+  for (const filter of [{ prefix: "job/n" }, { where: 'id == "job/n"' }])
+    expect((await cluster.client.listRuns(filter)).Runs).toMatchObject([{ Blocker }]);
 });
 
 test("a count is whole over many batches, and has a bound on its groups", async () => {
@@ -249,6 +261,8 @@ test("the command lists with columns, and counts in groups", async () => {
   `);
   expect(await slct("run", "count", "--where", "vars.ctiy != 1")).toMatchObject({ code: 0, out: "0\n", err: /ctiy/ });
   expect((await slct("run", "ls", "--counts", "--where", "vars.fails")).out).toMatch(/failed +1\n/);
+  const told = await slct("run", "tell", "--type", "order", "--where", 'vars.city == "Rome"', "edit", "{}");
+  expect(told.out).toBe("order/c is told\n1 run told.\n");
   const cancelled = await slct("run", "cancel", "--type", "order", "--where", where);
   expect(cancelled.out).toBe("order/a is being cancelled\n1 run cancelled.\n");
 });

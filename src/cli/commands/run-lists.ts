@@ -146,8 +146,9 @@ async function readTable({ out }: Shell, ask: Ask<FoundRunOut>, limit: number | 
 }
 
 /** The ID of a task names only its queue. */
-function noteOfRun({ Activity, Parent, Problem, Error, Limit, PausedReason }: FoundRunOut): string {
+function noteOfRun({ Activity, Parent, Problem, Blocker, Error, Limit, PausedReason }: FoundRunOut): string {
   const task = Activity !== undefined && `${Activity}${Parent === undefined ? "" : ` for ${Parent}`}`;
-  const trouble = Problem?.Message ?? (Error ? errorText(Error) : (PausedReason ?? Limit?.Message));
+  const blocked = Blocker && `Waits for ${Blocker.ID}: ${Blocker.Message}`;
+  const trouble = Problem?.Message ?? blocked ?? (Error ? errorText(Error) : (PausedReason ?? Limit?.Message));
   return [task, trouble].filter(Boolean).join(": ");
 }

@@ -5,7 +5,8 @@ import type { Client } from "../../../sdk/client.js";
 import type { Found } from "../figures.js";
 import { fill } from "../load/fill.js";
 import { machineClock, openLoop, Samples } from "../load/loops.js";
-import { summarize } from "../load/statistics.js";
+import { sum, summarize } from "../load/statistics.js";
+import { usageOf } from "../load/usage.js";
 import { expectResponse } from "../load/workload.js";
 import { create } from "../load/workloads.js";
 import { isChosen, type BenchOptions } from "../options.js";
@@ -21,12 +22,13 @@ const measuredMsMax = 600_000;
 /** The store merges its files for a while after the fill. */
 const settleMs = 10_000;
 
-/** Each returns the number of runs that it has found, and all that find some find every run. */
+/** Each returns how many runs it has found. A count finds all, and a list none, so that both read every run. */
 const questions: Readonly<Record<string, (client: Client) => Promise<number>>> = {
   "no query": () => pause(2000, 0),
   "list by variables": (client) =>
     listed(client, 'vars.city == "Berlin" && vars.total > 1000 && waiting > duration("1s")'),
   "list by a missing variable": (client) => listed(client, "vars.missing != 1"),
+  "list by problem": (client) => listed(client, 'problem == "stuck"'),
   "count by city and status": async (client) => (await client.countRuns({ type, by: ["vars.city", "status"] })).Count,
   "count by version": async (client) => (await client.countRuns({ type, by: ["version"] })).Count,
 };
@@ -74,6 +76,8 @@ async function fillWithCopies(cluster: SlctCluster, client: Client, count: numbe
 /** The latencies are those of the commits. */
 async function withCommits(cluster: SlctCluster, name: string, ask: () => Promise<number>) {
   const connections = await Promise.all(Array.from({ length: committers }, (_, n) => cluster.open(n)));
+  const cpuUsed = () => sum(cluster.pids.map((pid) => usageOf(pid).cpuSeconds));
+  const cpuBefore = cpuUsed();
   const startMs = performance.now();
   const samples = new Samples({ fromMs: startMs, toMs: startMs + measuredMsMax });
   const workload = create(`create during ${name}`, 256, committers);
@@ -84,5 +88,6 @@ async function withCommits(cluster: SlctCluster, name: string, ask: () => Promis
   const runs = await ask().finally(() => (samples.toMs = performance.now()));
   await commits;
   for (const connection of connections) connection.close();
-  return { runs, querySeconds: (samples.toMs - startMs) / 1000, ...summarize(samples.latenciesMs) };
+  const cpuSeconds = cpuUsed() - cpuBefore;
+  return { runs, querySeconds: (samples.toMs - startMs) / 1000, cpuSeconds, ...summarize(samples.latenciesMs) };
 }
