@@ -69,6 +69,8 @@ export interface Node {
     readonly prefix: string;
     /** Only channels that were closed earlier. */
     readonly closedBeforeMs?: number;
+    /** Leaves out the channels that the SDK keeps for itself. */
+    readonly hidesInternal?: boolean;
     readonly cursor?: string;
     readonly limit: number;
   }): Promise<{ readonly chans: readonly ChanRecord[]; readonly cursor?: string }>;

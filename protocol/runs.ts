@@ -153,7 +153,7 @@ export interface RunOut extends RunSummaryOut {
    * channel, how many of its values the run has listed, or holds while it is paused.
    */
   readonly Unread?: { readonly [name: string]: number };
-  /** Its open steps and waits. */
+  /** Its open steps and waits, and a cancellation that waits for a worker. */
   readonly Now: readonly RecordOut[];
 }
 
@@ -227,7 +227,7 @@ export interface RecordOut {
   readonly StartedAt?: number;
   /** When the record ended. For a wait, this is when its case fired. */
   readonly EndedAt?: number;
-  /** How long the run then waited for a worker. */
+  /** How long the run then waited for a worker. If it was paused meanwhile, this counts from its resume. */
   readonly QueuedMs?: number;
   /** The number of the last attempt, which began at `AttemptAt`. */
   readonly Attempt?: number;

@@ -18,7 +18,7 @@ import {
   submit,
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf, wholeOf } from "../wire/query.js";
+import { instantOf, cursorOf, cursorText, filterOf, limitOf, oneOf, preconditionsOf, wholeOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { closeValue, parseBuffer } from "../wire/parts.js";
 import { afterMs } from "../wire/times.js";
@@ -119,12 +119,16 @@ export function bufferChunks({ chan, buffered = [] }: ChanRecord): Chunk[] {
 }
 
 export async function listChans(exchange: Exchange): Promise<Reply> {
-  const { index, chans, cursor } = await pageOf(exchange);
+  const internal = oneOf(["true", "false"], filterOf(exchange.query, "internal"), "internal");
+  const { index, chans, cursor } = await pageOf(exchange, internal === "false");
   const channels = chans.map(({ chan, oldestWaiterMs }) => channelOut(chan, oldestWaiterMs));
   return json(200, { Channels: channels, Cursor: cursorText(cursor) }, index);
 }
 
-async function pageOf(exchange: Exchange): Promise<Awaited<ReturnType<Node["chans"]>> & { readonly index: number }> {
+async function pageOf(
+  exchange: Exchange,
+  hidesInternal = false,
+): Promise<Awaited<ReturnType<Node["chans"]>> & { readonly index: number }> {
   const { api, query } = exchange;
   const prefix = namePrefix(query.get("prefix") ?? "", "prefix", chanBytesMax);
   const limit = limitOf(query);
@@ -135,6 +139,7 @@ async function pageOf(exchange: Exchange): Promise<Awaited<ReturnType<Node["chan
   const page = await api.node.chans({
     prefix,
     limit,
+    hidesInternal,
     ...(cursor !== undefined && { cursor }),
     ...(closedBeforeMs !== undefined && { closedBeforeMs }),
   });

@@ -12,7 +12,7 @@ export const channelRoutes: Rows = {
     right: "names",
     handler: listChans,
     summary: "List channels.",
-    parameters: [...page, "before"],
+    parameters: [...page, "before", "internal"],
     responses: { 200: "Channels" },
   },
   "DELETE /channel": {

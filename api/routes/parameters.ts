@@ -198,6 +198,11 @@ export const parameters = {
     text,
     "Only channels that were closed before this time: unix milliseconds, or a time with its zone.",
   ),
+  internal: query(
+    "internal",
+    { type: "boolean" },
+    "false leaves out the channels that the SDK keeps for itself, such as the result of a run. Inboxes and promises stay.",
+  ),
   cursor: query("cursor", text, "The Cursor of the previous page."),
   limit: query(
     "limit",

@@ -49,6 +49,10 @@ export function* findInState(reader: Reader, state: State, survey: Survey): Step
   return deadlock.Until === undefined || survey.nowMs - deadlock.Since >= survey.olderMs ? deadlock : undefined;
 }
 
+export function* isInDeadlock(reader: Reader, state: State): Steps<boolean> {
+  return deadlockOf(reader, yield* reachOf(reader, state, false), state.id) !== undefined;
+}
+
 /**
  * The finding for a state none of whose cases has a partner, if a select without a timer has waited much longer than
  * similar ones did.

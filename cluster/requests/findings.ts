@@ -5,7 +5,7 @@
 import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
 import { keeperLabel, markLabel } from "../../protocol/labels.js";
 import type { WorkerOut } from "../../protocol/runs.js";
-import { findInChan, findInState, type Survey } from "../inspect/findings.js";
+import { findInChan, findInState, isInDeadlock, type Survey } from "../inspect/findings.js";
 import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from "../inspect/problems.js";
 import { undeliveredOf } from "../inspect/signals.js";
 import { returnedOf, unreadOf } from "../inspect/values.js";
@@ -158,12 +158,13 @@ export class Findings {
     }
   }
 
-  /** The finding `stuck`, unless the run is in a deadlock that its first member has reported. */
+  /** The finding `stuck`, unless the run is in a deadlock, which its first member reports. */
   async #stuck(state: State): Promise<FindingOut | undefined> {
     const { nowMs, olderMs } = this.#query;
-    const isInDeadlock = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));
-    const problem = isInDeadlock ? undefined : await findStuck(this.#store, this.#pacer, { state, nowMs });
-    return problem && nowMs - problem.Since >= olderMs ? findingOf(problem, state.id) : undefined;
+    const isReported = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));
+    const problem = isReported ? undefined : await findStuck(this.#store, this.#pacer, { state, nowMs });
+    if (problem === undefined || nowMs - problem.Since < olderMs) return undefined;
+    return (await this.#pacer.run(isInDeadlock(this.#pacer.reader, state))) ? undefined : findingOf(problem, state.id);
   }
 
   async #types(cursor: string | undefined): Promise<string | null> {

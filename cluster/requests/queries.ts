@@ -1,6 +1,7 @@
 /**
  * Reads states and channels from this node's own records, one or a page of them. reads.ts has made sure that they are fresh enough.
  */
+import { isInternalChannel } from "../../runs/format/internal.js";
 import { bufferedIn, chanSeen, waitersIn } from "../../select/channels/chan.js";
 import { dataOf } from "../../select/states/data.js";
 import { entriesOf } from "../../select/states/journal.js";
@@ -114,14 +115,15 @@ function isUsed({ explicit, count, sendq, recvq }: Chan): boolean {
 /** Lists channels. A channel whose owners are gone stays in the list until it is removed. */
 export async function listChans(
   store: Readable,
-  query: { prefix: string; closedBeforeMs?: number; cursor?: string; limit: number },
+  query: { prefix: string; closedBeforeMs?: number; hidesInternal?: boolean; cursor?: string; limit: number },
 ): Promise<{ chans: ChanRecord[]; cursor?: string }> {
   const { closedBeforeMs: endMs, limit } = query;
   const isWanted = (chan: Chan) => isUsed(chan) && (endMs === undefined || (chan.closed?.atMs ?? Infinity) < endMs);
   const page = new Page<ChanRecord>(limit);
   const cursor = await scan(withPackedChans(store, query.prefix), keys.chan(""), query, (value) => {
     const { id } = value as Chan;
-    const chan = isWanted(value as Chan) ? chanIn(store, id) : undefined;
+    const isHidden = query.hidesInternal === true && isInternalChannel(id);
+    const chan = !isHidden && isWanted(value as Chan) ? chanIn(store, id) : undefined;
     if (chan !== undefined && isWanted(chan)) page.add(withOldest(store, chan));
     return { id, full: page.isFull };
   });

@@ -9,6 +9,7 @@ import type { Call } from "../../sdk/client/transport.js";
 import { isSlctError } from "../../sdk/values/errors.js";
 import { readJson } from "./json.js";
 import { requester } from "./session.js";
+import { inOwnWords } from "./wording.js";
 
 /** What a change would meet, such as its dry run. */
 export interface Outlook {
@@ -87,7 +88,7 @@ export class Attempt<Result = Outcome> {
       if (this.isInDoubt) return { is: "unknown", problem: doubtText(error as Error) };
       const isOutdated = isSlctError(error, "plan_changed", "not_failed", "ended");
       const reason = isOutdated ? await this.#objection(values, accepted) : undefined;
-      return reason ?? { is: "refused", problem: (error as Error).message };
+      return reason ?? { is: "refused", problem: inOwnWords((error as Error).message) };
     }
   }
 

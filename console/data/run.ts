@@ -6,9 +6,16 @@ import type { SlctError } from "../../sdk/client.js";
 import { pace, useLive, type Get } from "./live.js";
 import { readOnce } from "./session.js";
 
-/** A page of a timeline. It is reached from one end through `cursors`. */
-export type TimelinePosition = { readonly order: "newest" | "oldest"; readonly cursors: readonly string[] };
-export const theEnd: TimelinePosition = { order: "newest", cursors: [] };
+/** A page of a timeline. A cursor is a position in the journal, from which `order` reads backwards or forwards. */
+export interface TimelinePosition {
+  readonly order: "newest" | "oldest";
+  readonly cursor?: string | undefined;
+  /** The items of a map have records of their own. */
+  readonly hasItems: boolean;
+}
+
+/** The page of an unfolded child. */
+export const endOf = ({ hasItems }: TimelinePosition): TimelinePosition => ({ order: "newest", hasItems });
 
 export interface Followed {
   readonly run: RunOut;
@@ -18,7 +25,6 @@ export interface Followed {
 }
 
 const recordsMax = { run: 100, child: 50 };
-export const unfoldedMax = 20;
 /** Children, running steps, workers and the place at a limit change while the version of the run stays. */
 const waitMs = { busy: 1500, calm: 10_000 };
 
@@ -39,7 +45,8 @@ export function useRun(id: string, place: TimelinePosition, unfolded: readonly s
       if (one === id && run.Codec) return [id, { ID: id, Records: run.Now, Version: run.Version, Cursor: null }];
       const known = isSame && (one === id || !mayChange(one)) && last?.timelines.get(one);
       if (known && "Records" in known) return [one, known];
-      const asked = get<TimelineOut>(`${runPath(one)}/timeline`, one === id ? queryOf(place) : childQuery);
+      const query = one === id ? queryOf(place) : queryOf(endOf(place), recordsMax.child);
+      const asked = get<TimelineOut>(`${runPath(one)}/timeline`, query);
       return [one, await asked.catch(refusal)];
     }
     return { run, place, timelines: new Map(await Promise.all([id, ...unfolded].map(read))) };
@@ -47,8 +54,28 @@ export function useRun(id: string, place: TimelinePosition, unfolded: readonly s
   return useLive(load, pace.following, place, unfolded);
 }
 
-const queryOf = ({ order, cursors }: TimelinePosition) => ({ order, cursor: cursors.at(-1), limit: recordsMax.run });
-const childQuery = { ...queryOf(theEnd), limit: recordsMax.child };
+function queryOf({ order, cursor, hasItems }: TimelinePosition, limit = recordsMax.run) {
+  return { order, cursor, items: hasItems || undefined, limit };
+}
+
+/** The search for a record reads at most this many pages. */
+const searchedPagesMax = 200;
+
+/** The page that has the record `op`. It looks among the items of maps only if no other page has it. */
+export async function pageWith(id: string, op: string, { hasItems }: TimelinePosition, signal: AbortSignal) {
+  let mayBeItem = false;
+  let place: TimelinePosition = { order: "newest", hasItems };
+  for (let pages = 0; pages < searchedPagesMax && !signal.aborted; pages++) {
+    const query = { ...queryOf(place), values: "none" };
+    const { Records, Cursor } = await readOnce<TimelineOut>(`${runPath(id)}/timeline`, query);
+    if (Records.some(({ Op }) => Op === op)) return place;
+    mayBeItem ||= Records.some(({ Kind, Op }) => Kind === "map" && op.startsWith(`${Op}.`));
+    if (Cursor !== null) place = { ...place, cursor: Cursor };
+    else if (mayBeItem && !place.hasItems) place = { order: "newest", hasItems: true };
+    else break;
+  }
+  return undefined;
+}
 
 function refusal(error: SlctError): SlctError {
   if ((error.status ?? 500) >= 500) throw error;

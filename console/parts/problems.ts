@@ -11,7 +11,7 @@ export const problemLabels: Readonly<Record<RunProblemOut["Code"], string>> = {
   too_large: "Too large",
   given_back: "Released",
   refused: "Commit refused",
-  owed: "Compensation failed",
+  owed: "Not compensated",
   out_of_attempts: "Out of attempts",
   stalled: "Stalled",
   stuck: "Stuck",

@@ -53,7 +53,7 @@ const ending = (verb: "cancel" | "terminate", effect: string): Action<RunSummary
       // The node does not say whose request has terminated a run, and the look has found it open.
       if (verb === "terminate") return { outcome: `${ID} is terminated.`, isChanged: true };
       const isChanged = Changed || Repeated === true;
-      const outcome = isChanged ? `${ID} is asked to stop.` : `${ID} was stopping already.`;
+      const outcome = isChanged ? `${ID} is being cancelled.` : `${ID} was stopping already.`;
       return { outcome: await withProblem(ID, outcome), isChanged };
     },
   }),

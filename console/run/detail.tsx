@@ -1,5 +1,6 @@
 /** All that is known of one record of a timeline. */
 import { itemsText } from "../../runs/format/maps.js";
+import { kindText } from "../../runs/format/repair.js";
 import { useState } from "preact/hooks";
 import { statePath } from "../../protocol/paths.js";
 import { tokensText } from "../../runs/views/timeline-tokens.js";
@@ -11,7 +12,7 @@ import { readableJson } from "../../runs/views/value-text.js";
 import { caseText } from "../../runs/views/waiting.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
-import { runUrl } from "../data/route.js";
+import { setQuery, stepUrl } from "../data/route.js";
 import { readWhole, type TimelinePosition } from "../data/run.js";
 import { Tree } from "../parts/code.js";
 import { showError } from "../parts/dialog.js";
@@ -23,7 +24,7 @@ import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/ti
 import { mayFork } from "./actions.js";
 import { askToFork, repairButtons } from "./repairs.js";
 import { Trace } from "./trace.js";
-import { kindText, nameOf } from "./words.js";
+import { nameOf } from "./words.js";
 
 /** `of` is the run that has the record: `run` itself, or an unfolded child. */
 type Props = { run: RunOut; of: string; place: TimelinePosition; record: RecordOut };
@@ -31,7 +32,10 @@ type Props = { run: RunOut; of: string; place: TimelinePosition; record: RecordO
 const historyMax = 100;
 const errorDetailsMax = 500;
 const unreadSignalText = "The signal has arrived. The code has not read it.";
-const unreadValueText = "The value has left its channel. The code has not dealt with it.";
+const unreadTexts: Partial<Record<RecordOut["Kind"], string>> = {
+  select: "The value has left its channel. The code has not dealt with it.",
+  cancel: "No worker has told the code yet.",
+};
 
 export function Detail({ run, of, place, record }: Props) {
   const { Op, Kind, Status, Problem, Cases = [], Attempts = [], Error, Past, Limit } = record;
@@ -40,20 +44,26 @@ export function Detail({ run, of, place, record }: Props) {
     Error && Status === "retrying" && one === Attempts.at(-1) ? { ...one, Error } : one,
   );
   const isPlace = of === run.ID && !Past && /^\d/.test(Op);
+  const { hasItems } = place;
+  const toggleItems = () => setQuery({ items: hasItems ? undefined : "true", cursor: undefined, order: undefined });
   const buttons = [
     ...repairButtons(run, of, record),
     isPlace && mayFork(run) && <Button text="Fork from here…" run={() => askToFork(run, record)} />,
-    of !== run.ID && <Link text={`Open ${of}`} to={runUrl(of)} look="button" />,
+    Kind === "map" && <Button text={hasItems ? "Hide its items" : "Show its items"} run={toggleItems} />,
+    of !== run.ID && <Link text={`Open ${of}`} to={stepUrl(of, Op)} look="button" />,
   ].filter(Boolean);
   return (
     <div class="detail">
       <h3>
         <Icon of={Status} /> {nameOf(record)}{" "}
-        <small>{/^\d/.test(Op) ? `${kindText(Kind)} ${Op}, ${Status}` : Status}</small>
+        <small>{/^\d/.test(Op) ? `${kindText(record)} ${Op}, ${Status}` : Status}</small>
       </h3>
       {Problem && Problem !== "retrying" && <p class="bad">{problemLabels[Problem]}: the run stops here.</p>}
       {Limit && <p>{Limit.Message}</p>}
-      {Status === "unread" && <p>{Kind === "select" ? unreadValueText : unreadSignalText}</p>}
+      {Status === "unread" && <p>{unreadTexts[Kind] ?? unreadSignalText}</p>}
+      {Status === "refused" && record.Output === undefined && (
+        <p class="soft">The run does not keep a value that it has refused.</p>
+      )}
       {Status === "returned" && (
         <p>The run was stopped before its code got the value, so that has returned to its channel.</p>
       )}

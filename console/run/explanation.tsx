@@ -5,17 +5,20 @@ import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { runPath } from "../../protocol/paths.js";
 import type { Phrase, Time } from "../../runs/views/phrase.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
-import type { Blocker } from "../../runs/views/situation.js";
-import { findBlockers } from "../../sdk/client/blockers.js";
+import type { Situation, Surroundings } from "../../runs/views/situation.js";
+import { readSurroundings } from "../../sdk/client/blockers.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runOrStateUrl, runsUrl, runUrl } from "../data/route.js";
-import { mayWrite } from "../data/session.js";
+import { mayWrite, post, readOnce } from "../data/session.js";
 import { askToReceive, askToSend } from "../parts/actions.js";
+import { askFor } from "../parts/buttons.js";
+import { showError } from "../parts/dialog.js";
 import { Channel, Nobody, Party, StateLink, WaitLine } from "../parts/names.js";
 import { Button, Link } from "../parts/page.js";
 import { Age, Countdown, moment, timeSpan } from "../parts/time.js";
-import { askToTell } from "./actions.js";
-import { adviceOf, controlsOf, type Control } from "./controls.js";
+import { askToRequest, askToTell, endings, maySignal } from "./actions.js";
+import { adviceOf, controlsOf, repairControlsOf, type Control, type RunChange } from "./controls.js";
+import { askToRepair, askToResume, askToRetry } from "./repairs.js";
 import { Trace } from "./trace.js";
 
 const partnersMax = 4;
@@ -28,27 +31,39 @@ const evidence = {
   similar: "similar ones served by",
 } as const;
 
-export function useBlockers(why: WhyOut | undefined): readonly Blocker[] {
-  const waiting = why?.Status === "waiting" ? why : undefined;
+/** The same reads as those of `slct run why`. A run that has ended keeps its surroundings. */
+export function useSurroundings(situation: Situation): Surroundings {
+  const { why, run } = situation;
   const refused = () => undefined;
-  async function load(get: Get): Promise<Blocker[]> {
-    if (waiting === undefined) return [];
-    return findBlockers(waiting, {
+  const facts = JSON.stringify([
+    why?.Status,
+    why?.Links.map(({ For }) => For),
+    run?.Status,
+    run?.Problem?.Code,
+    run?.Limit?.Holders,
+  ]);
+  async function load(get: Get, last?: Surroundings & { facts: string }) {
+    if (last && run?.EndedAt !== undefined) return last;
+    const around = await readSurroundings(situation, {
       getRun: (id) => get<RunOut>(runPath(id)).catch(refused),
       listRuns: (filter) => get<RunsOut>("/run", filter).catch(refused),
+      previewRetry: async (id) =>
+        mayWrite(id) ? post<object>(`${runPath(id)}/retry`, { DryRun: true, Force: true }).catch(refused) : undefined,
     });
+    return { ...around, facts };
   }
-  const { data = [] } = useLive(load, waiting ? pace.steady : pace.off, waiting?.Links.map(({ For }) => For).join());
-  return waiting ? data : [];
+  const { data } = useLive(load, pace.steady, facts);
+  return data?.facts === facts ? data : {};
 }
 
 /** `run` is absent on the page of a state. */
 export function Explained({ id, run, explanation }: { id: string; run?: RunOut; explanation: Explanation }) {
-  const { sentence, trace, notes, lastError, blockers, hint, actions } = explanation;
+  const { sentence, trace, notes, lastError, blockers, hint, actions, repairs } = explanation;
+  const page = { id, isRun: run !== undefined, mayWrite, maySignal };
   const advice = [...adviceOf(actions), ...(hint === undefined ? [] : [hint])];
   return (
-    <div class="row">
-      <div class="grow">
+    <div class="explained">
+      <div>
         <p class="lead">{words(sentence)}</p>
         {notes.map((note) => (
           <p>{words(note)}</p>
@@ -66,7 +81,12 @@ export function Explained({ id, run, explanation }: { id: string; run?: RunOut; 
         ))}
         {advice[0] && <p class="soft">{advice.join(" ")}</p>}
       </div>
-      {controlsOf(actions, { id, isRun: run !== undefined, mayWrite }).map((one) => drawn(one, run))}
+      <div class="row advice">
+        {repairControlsOf(repairs, page).map((one) => (
+          <p class="row soft">{[one.preface, drawn(one, run)]}</p>
+        ))}
+        {controlsOf(actions, page).map((one) => drawn(one, run))}
+      </div>
     </div>
   );
 }
@@ -86,9 +106,24 @@ function time(part: Time): ComponentChild {
   }
 }
 
+const dialogs: Record<RunChange, (run: RunOut) => void> = {
+  Retry: (run) => askToRetry(run),
+  Resume: askToResume,
+  Cancel: (run) => askFor("Cancel", endings.Cancel, run),
+  Terminate: (run) => askFor("Terminate", endings.Terminate, run),
+};
+
 function drawn(control: Control, run: RunOut | undefined): ComponentChild {
   const { text } = control;
+  const withRun = (id: string, open: (run: RunOut) => void) => () =>
+    id === run?.ID ? open(run) : readOnce<RunOut>(runPath(id), {}).then(open, showError);
   switch (control.kind) {
+    case "change":
+      return <Button text={text} run={withRun(control.id, dialogs[control.change])} />;
+    case "repair":
+      return <Button text={text} run={withRun(control.repair.id, (one) => askToRepair(one, control.repair))} />;
+    case "ask":
+      return <Button text={text} look="main" run={withRun(control.id, (one) => askToRequest(one, control.name))} />;
     case "tell":
       return run && <Button text={text} look="main" run={() => askToTell(run, control.inbox)} />;
     case "send":

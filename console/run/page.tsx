@@ -1,30 +1,26 @@
 /** The page of one run. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { isRunData } from "../../runs/format/format.js";
 import { runPath, statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/responses.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
-import { runsUrl, runUrl, stateUrl } from "../data/route.js";
-import { theEnd, unfoldedMax, useRun } from "../data/run.js";
+import { route, runsUrl, runUrl, stateUrl } from "../data/route.js";
+import { useRun } from "../data/run.js";
 import { StateLink } from "../parts/names.js";
 import { Head, Link, Progress } from "../parts/page.js";
 import { RunStatus } from "../parts/status.js";
 import { Lasted, Moment } from "../parts/time.js";
 import { RunButtons } from "./actions.js";
+import { addressOf } from "./address.js";
 import { Situation } from "./situation.js";
 import { Timeline } from "./timeline.js";
 
 const parentsMax = 5;
 
 export function RunView({ name }: { name: string }) {
-  const [place, go] = useState(theEnd);
-  const [unfolded, setUnfolded] = useState<string[]>([]);
-  const live = useRun(name, place, unfolded);
-  const fold = (child: string) =>
-    setUnfolded((all) =>
-      all.includes(child) ? all.filter((one) => one !== child) : [...all, child].slice(-unfoldedMax),
-    );
+  const address = addressOf(route.use().query);
+  const live = useRun(name, address.place, address.unfolded);
   if (live.error?.code === "not_found" || live.error?.status === 400) return <NoRun id={name} />;
   const run = live.data?.run;
   return (
@@ -37,7 +33,7 @@ export function RunView({ name }: { name: string }) {
       </div>
       <Progress of={live} />
       {run && <Situation run={run} />}
-      {live.data && <Timeline {...live.data} go={go} fold={fold} />}
+      {live.data && <Timeline {...live.data} address={address} />}
     </>
   );
 }

@@ -5,6 +5,7 @@ import { hasUnlisted } from "../../runs/views/totals.js";
 import { isSlctError } from "../../sdk/values/errors.js";
 import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/runs.js";
 import type { Change, Outlook } from "../data/change.js";
+import { forceLabel, inOwnWords } from "../data/wording.js";
 import { Table, type Columns } from "../parts/table.js";
 import { nameOf } from "./words.js";
 
@@ -24,7 +25,8 @@ export function planned(
   async function look(values: readonly string[]): Promise<Outlook> {
     const plain = await dryRun(values).then(outlookOf, refusalOf);
     const risk = plain.refusal;
-    if (!mayForce || !risk?.includes('"force"')) return plain;
+    if (!risk?.includes(forceLabel)) return plain;
+    if (!mayForce) return { ...plain, refusal: `${risk} Only the page of the run offers that.` };
     const forced = isAccepted ? await dryRun(values, true).then(outlookOf, refusalOf) : plain;
     const shown = [
       forced !== plain && <p role="alert">{risk}</p>,
@@ -48,7 +50,7 @@ function refusalOf(error: unknown): Outlook {
   if (!isSlctError(error) || (error.status ?? 500) >= 500) throw error;
   // A mistake in the ID of a fork says nothing about the run, so the last dry run stays on the screen.
   if (error.code === "exists" || error.code === "bad_id") throw error;
-  return { facts: "", refusal: error.message, isNeedless: error.code === "not_failed" };
+  return { facts: "", refusal: inOwnWords(error.message), isNeedless: error.code === "not_failed" };
 }
 
 const workColumns: Columns<SetAsideOut> = { Run: ({ ID }) => ID, Work: (work) => nameOf(work) };
@@ -65,7 +67,7 @@ function Plan(plan: RetryOut) {
   const hasNewKeys = Totals.some(({ Keys }) => Keys === "new");
   return (
     <div class="plan">
-      {[...owedSentences(plan), ...Warnings].map((sentence) => (
+      {[...owedSentences(plan), ...Warnings.map(inOwnWords)].map((sentence) => (
         <p>{sentence}</p>
       ))}
       {hasUnlisted(plan) && [<p>{unlistedSentence}</p>, <Table columns={totalColumns} items={Totals} />]}

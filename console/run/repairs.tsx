@@ -1,6 +1,7 @@
 /** The repairs of a run. Each shows its dry run first. */
 import { runPath } from "../../protocol/paths.js";
 import type { BriefOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { RepairAdvice } from "../../runs/views/advice.js";
 import { resetSentence, settledSentence } from "../../runs/views/change-text.js";
 import { randomHex } from "../../sdk/client/request.js";
 import type { Sending } from "../data/change.js";
@@ -37,6 +38,17 @@ export function repairButtons(run: RunOut, of: string, record: RecordOut) {
   return Object.entries(offers).map(([text, open]) => open && <Button text={`${text}…`} run={open} />);
 }
 
+export function askToRepair(run: RunOut, repair: RepairAdvice): void {
+  const step = "step" in repair ? repair.step : "";
+  const record = run.Now.find(({ Op }) => Op === step) ?? run.Now.find(({ Name }) => Name === step);
+  const point: Point = record ?? { Op: step, Kind: "step", Name: `operation ${step}` };
+  if (repair.kind === "tryNow") askToTryNow(run.ID);
+  else if (repair.kind === "settle") askToSettle(run.ID, point);
+  else askToReset(run, repair.kind === "reset" ? point : undefined);
+}
+
+type Point = Pick<RecordOut, "Op" | "Kind" | "Name">;
+
 export const askToRetry = ({ ID }: RunSummaryOut, from?: RecordOut) =>
   ask(ID, "retry", {
     title: `Retry ${ID}${from ? ` from ${nameOf(from)}` : ""}`,
@@ -69,7 +81,7 @@ export function markedRepair(verb: "retry" | "resume"): Action<RunSummaryOut>["c
   });
 }
 
-const askToSettle = (id: string, step: RecordOut) =>
+const askToSettle = (id: string, step: Point) =>
   ask(id, "settle", {
     title: `Settle ${nameOf(step)} of ${id}`,
     fields: { "It returns, as JSON": "null", "Or it fails with this message": "" },
@@ -77,13 +89,20 @@ const askToSettle = (id: string, step: RecordOut) =>
     done: settledSentence,
   });
 
-function askToReset({ ID, CodeVersion = "" }: RunOut, to: RecordOut): void {
+/** @param to undefined if the user names the step */
+function askToReset({ ID, CodeVersion = "" }: RunOut, to: Point | undefined): void {
   const versionIn = ([version]: readonly string[]) => version?.trim() || undefined;
+  const stepIn = (values: readonly string[]) => values[2]?.trim();
   ask(ID, "reset", {
-    title: `Reset ${ID} to ${nameOf(to)}`,
-    fields: { "Version of the code": CodeVersion, ...dropField },
-    read: (values) => ({ From: to.Op, CodeVersion: versionIn(values), DropSignals: flagOf(values[1]) }),
-    done: (reset, values) => resetSentence(reset, { from: nameOf(to), version: versionIn(values) }),
+    title: to ? `Reset ${ID} to ${nameOf(to)}` : `Reset ${ID}`,
+    fields: { "Version of the code": CodeVersion, ...dropField, ...(!to && { "First step that runs again": "start" }) },
+    read: (values) => ({
+      From: to?.Op ?? stepIn(values),
+      CodeVersion: versionIn(values),
+      DropSignals: flagOf(values[1]),
+    }),
+    done: (reset, values) =>
+      resetSentence(reset, { from: to ? nameOf(to) : stepIn(values), version: versionIn(values) }),
   });
 }
 

@@ -10,7 +10,7 @@ import { chainOf, Diagram } from "../parts/diagram.js";
 import { Channel, Party, StateLink, WaitLine } from "../parts/names.js";
 import { Link, Section } from "../parts/page.js";
 import { Age, number } from "../parts/time.js";
-import { Explained, useBlockers, waitLine } from "./explanation.js";
+import { Explained, useSurroundings, waitLine } from "./explanation.js";
 
 const waitsMax = 4;
 const waitersMax = 8;
@@ -23,9 +23,9 @@ export function Situation({ run }: { run: RunOut }) {
   const current = hasWaits && live.data?.Status === Status ? live.data : undefined;
   // For a paused run, it adds only that the run's offers are suspended.
   const why = Status === "waiting" || current?.Waits.some(({ Suspended }) => Suspended) ? current : undefined;
-  const blockers = useBlockers(why);
+  const situation = why ? { run, why } : { run };
   const links = why?.Circle?.Links ?? why?.Links ?? [];
-  const explanation = explain(why ? { run, why, blockers } : { run });
+  const explanation = explain({ ...situation, ...useSurroundings(situation) });
   const waits = why?.Waits.filter(({ Routine, Chan }) => !Limit && !Routine && Chan && ownerOf(Chan) === undefined);
   const inLine = waits?.filter(({ Suspended }) => !Suspended);
   return (

@@ -1,33 +1,39 @@
 /** The timeline of a run: one page as a waterfall, next to it the chosen record, and below it the values of the run. */
-import { useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { tokensOf, tokensText } from "../../runs/views/timeline-tokens.js";
-import type { RunOut, TimelineOut } from "../../protocol/runs.js";
+import type { RecordOut, RunOut, TimelineOut } from "../../protocol/runs.js";
 import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../runs/views/time-spent.js";
 import type { SlctError } from "../../sdk/client.js";
-import { route, setQuery } from "../data/route.js";
-import { theEnd, type Followed, type TimelinePosition } from "../data/run.js";
+import { stepUrl } from "../data/route.js";
+import { endOf, pageWith, type Followed, type TimelinePosition } from "../data/run.js";
 import { Values } from "../parts/code.js";
-import { Button, Section } from "../parts/page.js";
+import { Button, Link, Section } from "../parts/page.js";
 import { Table, type Columns } from "../parts/table.js";
 import { now, number, timeSpan } from "../parts/time.js";
 import { rowsOf, type Part, type Row } from "../timeline/rows.js";
+import { choose, fold, go, type Address } from "./address.js";
 import { Detail } from "./detail.js";
 import { Waterfall } from "./waterfall.js";
 
-type Props = Followed & { go: (place: TimelinePosition) => void; fold: (child: string) => void };
+type RecordRow = Extract<Row, { is: "record" }>;
+
+/** The row of a map hides its items. An item that has been open for this long gets a row, so that it can be settled. */
+const slowItems = { afterMs: 1000, rowsMax: 20 };
 
 const gaps = {
   times: "The journal of this run lacks some times.",
   steps: 'The steps were not kept, as with the option keep: "result".',
 };
 
-function partOf(ID: string, timeline: TimelineOut | SlctError, run: RunOut): Part {
+function partOf(ID: string, timeline: TimelineOut | SlctError, run: RunOut, nowMs: number): Part {
   if (!("Records" in timeline)) return { ID, Records: [], note: `The steps cannot be read: ${timeline.message}` };
   const { Records, Missing = [], Cursor } = timeline;
   const isChild = ID !== run.ID;
   const more = isChild && Cursor ? ["Earlier records are on the page of this run."] : [];
   const note = [...Missing.map((what) => gaps[what]), ...more].join(" ");
-  return { ID, Records, note, run: isChild ? undefined : run };
+  return isChild
+    ? { ID, Records, note }
+    : { ID, Records: [...Records, ...slowItemsOf(run, Records, nowMs)], note, run };
 }
 
 function spentIn(parts: ReadonlyMap<string, Part>, id: string, span: Span | undefined): TimeSpent | undefined {
@@ -35,29 +41,77 @@ function spentIn(parts: ReadonlyMap<string, Part>, id: string, span: Span | unde
   return root && span && timeSpent(withAwaited(root, parts).runs, span);
 }
 
-export function Timeline({ run, place, timelines, go, fold }: Props) {
-  const { op, of } = route.use().query;
+function slowItemsOf({ Now }: RunOut, shown: readonly RecordOut[], nowMs: number): RecordOut[] {
+  const ops = new Set(shown.map(({ Op }) => Op));
+  const maps = shown.filter(({ Kind }) => Kind === "map");
+  const isSlow = ({ Op, StartedAt = 0 }: RecordOut) =>
+    !ops.has(Op) && nowMs - StartedAt >= slowItems.afterMs && maps.some((map) => Op.startsWith(`${map.Op}.`));
+  const oldestFirst = Now.filter(isSlow).toSorted((a, b) => (a.StartedAt ?? 0) - (b.StartedAt ?? 0));
+  return oldestFirst.slice(0, slowItems.rowsMax);
+}
+
+/** An address that names a record never gets another one, because the buttons of the details change that record. */
+function chosenIn(rows: readonly Row[], run: RunOut, { op, of = run.ID, place }: Address): RecordRow | undefined {
+  const records = rows.filter((row): row is RecordRow => row.is === "record" && row.run === of);
+  if (op !== undefined) return records.find(({ record }) => record.Op === op);
+  return (
+    records.find(({ record }) => record.Problem ?? record.Op === run.Problem?.Op) ??
+    records.find(({ record }) => isOpen(record) && record.Kind !== "loop") ??
+    records.findLast(({ record }) => run.Status === "failed" && record.Status === "failed" && record.Kind !== "end") ??
+    records.at(place.order === "newest" ? -1 : 0)
+  );
+}
+
+/** Turns to the page with the record of the address. A run that grows moves its records to earlier pages. */
+function Elsewhere({ id, op, of, place }: { id: string; op: string } & Pick<Address, "of" | "place">) {
+  const [text, setText] = useState(of ? `The record ${op} of ${of} is not on this page.` : "Looking for the record…");
+  useEffect(() => {
+    if (of) return undefined;
+    const ended = new AbortController();
+    function turn(found: TimelinePosition | undefined) {
+      if (ended.signal.aborted) return;
+      if (found) go(found, op);
+      else setText(`The record ${op} was not found. A repair or the end of an iteration may have removed it.`);
+    }
+    pageWith(id, op, place, ended.signal).then(turn, ({ message }: Error) => setText(message));
+    return () => ended.abort();
+  }, []);
+  return (
+    <p class="nothing">
+      {text}
+      {of && <Link text={`Open it in ${of}`} to={stepUrl(of, op)} look="button" />}
+    </p>
+  );
+}
+
+function Panel({
+  run,
+  place,
+  address,
+  chosen,
+}: Pick<Followed, "run" | "place"> & { address: Address; chosen: RecordRow | undefined }) {
+  const { op, of } = address;
+  if (chosen === undefined)
+    return op && <Elsewhere key={JSON.stringify([address, place])} id={run.ID} op={op} of={of} place={place} />;
+  const page = chosen.run === run.ID ? place : endOf(place);
+  return <Detail key={chosen.key} run={run} of={chosen.run} place={page} record={chosen.record} />;
+}
+
+export function Timeline({ run, place, timelines, address }: Followed & { address: Address }) {
   const panel = useRef<HTMLDivElement>(null);
-  const parts = new Map([...timelines].map(([id, one]) => [id, partOf(id, one, run)]));
   const nowMs = Math.max(now.use(), run.UpdatedAt);
+  const parts = new Map([...timelines].map(([id, one]) => [id, partOf(id, one, run, nowMs)]));
   const rows = rowsOf(run.ID, parts, nowMs);
-  const records = rows.filter((row) => row.is === "record");
-  const own = records.filter((row) => row.run === run.ID);
-  const chosen =
-    records.find((row) => row.run === (of || run.ID) && row.record.Op === op) ??
-    own.find(({ record }) => record.Problem ?? record.Op === run.Problem?.Op) ??
-    own.find(({ record }) => isOpen(record) && record.Kind !== "loop") ??
-    own.findLast(({ record }) => run.Status === "failed" && record.Status === "failed" && record.Kind !== "end") ??
-    own.at(place.order === "newest" ? -1 : 0);
-  function choose(row: Extract<Row, { is: "record" }>) {
-    setQuery({ op: row.record.Op, of: row.run === run.ID ? "" : row.run });
+  const chosen = chosenIn(rows, run, address);
+  function chooseRow(row: RecordRow) {
+    choose(row.record.Op, row.run === run.ID ? undefined : row.run);
     // On a narrow screen the panel is below the rows.
     requestAnimationFrame(() => panel.current?.scrollIntoView({ block: "nearest" }));
   }
   if (rows.length === 0) return null;
   const timeline = timelines.get(run.ID);
   const { Cursor = null, Totals = [], Missing } = timeline && "Records" in timeline ? timeline : {};
-  const isWhole = Cursor === null && place.cursors.length === 0;
+  const isWhole = Cursor === null && place.cursor === undefined;
   const tokens = isWhole && timeline && "Records" in timeline && tokensOf(timeline);
   const span = isWhole
     ? { from: run.CreatedAt, to: run.EndedAt ?? nowMs }
@@ -65,26 +119,20 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
   const spent = Missing || run.Codec ? undefined : spentIn(parts, run.ID, span);
   return (
     <div class="columns timeline">
-      <Section title="Timeline" more={pager(place, Cursor, go)}>
+      <Section title="Timeline" more={pager(place, Cursor)}>
         <Waterfall
           key={JSON.stringify(place)}
           rows={rows}
           chosen={chosen?.key}
-          choose={choose}
-          fold={fold}
+          choose={chooseRow}
+          fold={(child) => fold(address, child)}
           spent={spent}
         />
       </Section>
-      {chosen && (
+      {(chosen ?? address.op) && (
         <div class="panel" ref={panel}>
           <Section title="Details">
-            <Detail
-              key={chosen.key}
-              run={run}
-              of={chosen.run}
-              place={chosen.run === run.ID ? place : theEnd}
-              record={chosen.record}
-            />
+            <Panel run={run} place={place} address={address} chosen={chosen} />
           </Section>
         </div>
       )}
@@ -103,13 +151,15 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
   );
 }
 
-/** A cursor leads only away from the end at which the reading began. The way back is the list of cursors. */
-function pager({ order, cursors }: TimelinePosition, next: string | null, go: Props["go"]) {
-  const onward = next === null ? undefined : { order, cursors: [...cursors, next] };
-  const back = cursors.length === 0 ? undefined : { order, cursors: cursors.slice(0, -1) };
+/** The way back reads from the same cursor in the other direction. */
+function pager(place: TimelinePosition, next: string | null) {
+  const { order, cursor } = place;
+  const onward = next === null ? undefined : { ...place, cursor: next };
+  const back =
+    cursor === undefined ? undefined : ({ ...place, order: order === "newest" ? "oldest" : "newest" } as const);
   const [earlier, later] = order === "newest" ? [onward, back] : [back, onward];
-  const start: TimelinePosition = { order: "oldest", cursors: [] };
-  const places = { Beginning: earlier && start, Earlier: earlier, Later: later, End: later && theEnd };
+  const start = { ...endOf(place), order: "oldest" } as const;
+  const places = { Beginning: earlier && start, Earlier: earlier, Later: later, End: later && endOf(place) };
   return Object.entries(places).map(
     ([text, to]) => to && <Button key={text} text={text} look="quiet" run={() => go(to)} />,
   );

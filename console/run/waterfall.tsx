@@ -1,5 +1,7 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
 import { itemsText } from "../../runs/format/maps.js";
+import { kindText } from "../../runs/format/repair.js";
+import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { tokensText } from "../../runs/views/timeline-tokens.js";
 import { placeText } from "../../runs/views/waiting.js";
@@ -9,7 +11,7 @@ import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
 import { Icon } from "../parts/icon.js";
 import { problemLabels } from "../parts/problems.js";
 import { timeSpan } from "../parts/time.js";
-import { kindText, nameOf } from "./words.js";
+import { nameOf } from "./words.js";
 
 type RecordRow = Extract<Row, { is: "record" }>;
 type Props = {
@@ -60,7 +62,7 @@ export function Waterfall({ rows, spent, chosen, choose, fold }: Props) {
   return (
     <div class="waterfall">
       <div class="scroller" ref={useFollowing()}>
-        {scale.length > 0 && <div class="ruler">{axis(true)}</div>}
+        {scale.length > 0 && <Ruler>{axis(true)}</Ruler>}
         <div class="rows">
           {axis(false)}
           <ol>{rows.map(line)}</ol>
@@ -79,6 +81,27 @@ export function Waterfall({ rows, spent, chosen, choose, fold }: Props) {
           )}
         </small>
       )}
+    </div>
+  );
+}
+
+/** A label that does not fit its part of the axis is left out, because a cut number would be a wrong one. */
+function Ruler({ children }: { children: ComponentChildren }) {
+  const ref = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    function fit() {
+      const labels = [...(ref.current?.querySelectorAll("span") ?? [])];
+      for (const label of labels) label.hidden = false;
+      const cut = labels.filter((one) => one.scrollWidth > one.clientWidth || one.scrollHeight > one.clientHeight);
+      for (const label of cut) label.hidden = true;
+    }
+    fit();
+    addEventListener("resize", fit);
+    return () => removeEventListener("resize", fit);
+  });
+  return (
+    <div class="ruler" ref={ref}>
+      {children}
     </div>
   );
 }
@@ -139,7 +162,7 @@ function remarkOf({ Kind, Name, Status, Attempt = 1, Items, Child }: RecordRow["
   if (Status === "unread" || Status === "returned") return Status;
   // The key of a child tells it from other children with the same name. The start of a generated key is enough.
   const key = Child?.slice(Child.indexOf("/") + 1).replace(/([0-9a-f]{6})[0-9a-f]{26}/, "$1");
-  return Name && Kind !== "step" ? [kindText(Kind), key].join(" ").trim() : undefined;
+  return Name && Kind !== "step" ? [kindText({ Kind, Name }), key].join(" ").trim() : undefined;
 }
 
 function track({ pieces }: Row, scale: readonly Stretch[]) {

@@ -1,16 +1,18 @@
 /** One channel: senders, places and receivers, and what has passed through it. */
-import { channelPath } from "../../protocol/paths.js";
+import { ownerOf } from "../../protocol/names.js";
+import { channelPath, pageMax } from "../../protocol/paths.js";
 import type { ChannelOut } from "../../protocol/responses.js";
+import { changesByHand, type ChannelChange } from "../../runs/format/internal.js";
 import { isSlctError } from "../../sdk/client.js";
 import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
 import { pace, useLive, type Get } from "../data/live.js";
-import { searchUrl } from "../data/route.js";
+import { route, searchUrl, urlWith } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
 import { askToClose, askToReceive, askToSend } from "../parts/actions.js";
 import { Bars } from "../parts/bars.js";
 import { question } from "../parts/dialog.js";
-import { Nobody, Party } from "../parts/names.js";
+import { Nobody, Party, StateLink } from "../parts/names.js";
 import { Button, Head, Link, Progress, Section } from "../parts/page.js";
 import { Table, type Columns } from "../parts/table.js";
 import { Age, duration, hourMs, minuteMs, moment, number } from "../parts/time.js";
@@ -18,7 +20,7 @@ import { describe } from "./channels.js";
 
 const shownMax = 12;
 
-async function load(get: Get, Chan: string) {
+async function load(get: Get, Chan: string, waitersMax: number) {
   const path = channelPath(Chan);
   const chan = await get<ChannelOut>(path).catch((error: unknown): ChannelOut => {
     if (!isSlctError(error, "not_found")) throw error;
@@ -26,7 +28,7 @@ async function load(get: Get, Chan: string) {
   });
   const [traffic, queues, buffer] = await Promise.all([
     get<TrafficOut>(`${path}/traffic`),
-    chan.OldestWaiter ? get<WaitersOut>(`${path}/waiters`, { limit: shownMax }) : { Waiters: [] },
+    chan.OldestWaiter ? get<WaitersOut>(`${path}/waiters`, { limit: waitersMax }) : { Waiters: [] },
     chan.Values ? get<ValuesOut>(`${path}/values`, { limit: shownMax }) : { Values: [] },
   ]);
   return { chan, traffic, waiters: queues.Waiters, values: buffer.Values };
@@ -34,16 +36,25 @@ async function load(get: Get, Chan: string) {
 type Loaded = Awaited<ReturnType<typeof load>>;
 
 export function ChannelView({ name }: { name: string }) {
-  const live = useLive((get) => load(get, name), pace.steady);
+  const waitersMax = route.use().query["waiters"] === "all" ? pageMax : shownMax;
+  const live = useLive((get) => load(get, name, waitersMax), pace.steady, waitersMax);
   const { data } = live;
   const isStuck = useFinding(({ Chan }) => Chan === name);
-  const mayChange = mayWrite(name) && !data?.chan.Closed;
+  const changes = changesByHand(name);
+  const may = (change: ChannelChange) =>
+    mayWrite(name) && changes.includes(change) && (change === "receive" || !data?.chan.Closed);
+  const owner = changes.includes("close") ? undefined : ownerOf(name);
+  const facts = [
+    data && describe(data.chan),
+    owner && [" It belongs to ", <StateLink id={owner} />, "."],
+    changes.length === 0 && " It is internal, so you cannot change it here.",
+  ];
   return (
     <>
-      <Head title={<span class="chan">{name}</span>} text={data && describe(data.chan)}>
-        {mayChange && <Button text="Send…" run={() => askToSend(name)} />}
-        {mayWrite(name) && <Button text="Receive…" run={() => askToReceive(name)} />}
-        {mayChange && <Button text="Close…" run={() => askToClose(name)} />}
+      <Head title={<span class="chan">{name}</span>} text={facts}>
+        {may("send") && <Button text="Send…" run={() => askToSend(name)} />}
+        {may("receive") && <Button text="Receive…" run={() => askToReceive(name)} />}
+        {may("close") && <Button text="Close…" run={() => askToClose(name)} />}
       </Head>
       <Progress of={live} />
       <div class={`meeting ${isStuck ? "stuck" : ""}`}>
@@ -57,14 +68,16 @@ export function ChannelView({ name }: { name: string }) {
 function queue({ chan, waiters, traffic }: Loaded, side: "Senders" | "Receivers") {
   const shown = waiters.filter(({ Op }) => Op === (side === "Senders" ? "send" : "recv"));
   const more = chan[side] - shown.length;
+  const rest = waiters.length > shownMax ? searchUrl("states", `<-${chan.Chan}`) : urlWith({ waiters: "all" });
   return (
     <Section title={side} more={number(chan[side])}>
-      {shown.map(({ Who, Since, Priority }) => (
+      {shown.map(({ Who, Since, Priority }, n) => (
         <div class="row spread boxed">
-          <Party who={Who} /> {Priority && <small>priority {Priority}</small>} <Age at={Since} />
+          <Party who={Who} />
+          <small>{[Priority && `priority ${Priority}, `, `number ${n + 1}, for `, <Age at={Since} />]}</small>
         </div>
       ))}
-      {more > 0 && <Link text={`and ${number(more)} more`} to={searchUrl("states", `<-${chan.Chan}`)} />}
+      {more > 0 && <Link text={`and ${number(more)} more`} to={rest} />}
       {chan[side] === 0 && (
         <div class="boxed">
           <Nobody text="Nobody waits on this side" />

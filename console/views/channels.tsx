@@ -31,10 +31,13 @@ export function Channels() {
   const { q } = route.use().query;
   const stuck = useSummary().things.flatMap(({ Chan, Links }) => Links?.map((link) => link.Chan) ?? Chan ?? []);
   const names = stuck.slice(0, stuckMax).map((name) => <Channel name={name} />);
-  const source = { path: "/channel", member: "Channels", from: startAt(q) };
+  const source = { path: "/channel", member: "Channels", query: { internal: false }, from: startAt(q) };
   return (
     <>
-      <Head title="Channels" text="By name. A channel without places exists while somebody waits on it.">
+      <Head
+        title="Channels"
+        text="By name, without the internal channels of runs. A channel without places exists while somebody waits on it."
+      >
         {rights.get()?.Write.length !== 0 && <Button text="Make a channel…" run={askToMake} />}
       </Head>
       {names.length > 0 && <WaitLine parts={[<b class="bad">Stuck:</b>, names]} />}

@@ -1,15 +1,16 @@
 /** The history of a state: its last changes. */
-import { useState } from "preact/hooks";
 import { statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/responses.js";
 import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
+import { route, setQuery } from "../data/route.js";
 import { Icon, type Glyph } from "../parts/icon.js";
 import { Channel, Party } from "../parts/names.js";
 import { Button, Progress, Section } from "../parts/page.js";
 import { count, inFull, moment, number } from "../parts/time.js";
 
 const changesAtFirst = 10;
+const changesMax = 100;
 const words: Record<ChangeKind, [Glyph, verb: string, beforeOther?: string]> = {
   created: ["plus", "Created", " by "],
   spawned: ["plus", "Started"],
@@ -47,13 +48,15 @@ function change({ Kind, At, Index, Select, Chan, Other, Worker, Reason }: Change
 }
 
 export function History({ state: { ID, Version } }: { state: StateOut }) {
-  const [limit, setLimit] = useState(changesAtFirst);
+  const limit = route.use().query["history"] === "all" ? changesMax : changesAtFirst;
   const live = useLive((get) => get<HistoryOut>(`${statePath(ID)}/history`, { limit }), pace.slow, Version, limit);
   return (
     <Section title="History" more={live.data && `${count(live.data.Total, "change")}, latest first`}>
       <Progress of={live} />
       <ol class="history">{live.data?.Changes.map(change)}</ol>
-      {live.data?.Cursor && <Button text="Show earlier changes" look="quiet" run={() => setLimit(100)} />}
+      {live.data?.Cursor && (
+        <Button text="Show earlier changes" look="quiet" run={() => setQuery({ history: "all" })} />
+      )}
     </Section>
   );
 }

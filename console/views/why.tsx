@@ -6,13 +6,13 @@ import type { WhyOut } from "../../protocol/inspection.js";
 import { runOf } from "../../runs/format/run.js";
 import { awaitedText } from "../../runs/views/waiting.js";
 import { useFinding } from "../data/summary.js";
-import { Explained, useBlockers, waitLine } from "../run/explanation.js";
+import { Explained, useSurroundings, waitLine } from "../run/explanation.js";
 
 const waitsMax = 4;
 
 export function Why({ state, why }: { state: StateOut; why: WhyOut }) {
   const names = isRunData(state.Data) ? runOf(state.Data)?.names : undefined;
-  const explanation = explain({ why, names, blockers: useBlockers(why) });
+  const explanation = explain({ why, ...useSurroundings({ why }), names });
   const finding = useFinding(({ Kind, Members }) => Kind !== "failed" && Members.includes(why.ID));
   const isStuck = explanation.isStuck || (why.Status === "waiting" && finding !== undefined);
   const atChannels = why.Waits.filter(({ Routine, Chan }) => !Routine && Chan).slice(0, waitsMax);

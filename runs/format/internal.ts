@@ -1,6 +1,7 @@
-/** The runs and states that the SDK keeps for its own use: which filters reach them, and which changes they refuse. */
-import { limitType } from "../../protocol/frozen/limits.js";
+/** The runs, states and channels that the SDK keeps for its own use: which filters reach them, and which changes they refuse. */
+import { isOfLimit, limitType } from "../../protocol/frozen/limits.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
+import { isInboxOf, isPrivateTo, isPromiseOf, ownerOf, requestNameIn } from "../../protocol/names.js";
 import { messageName, prefixOf, scheduleName, typeOf } from "../../protocol/names.js";
 
 export type Change =
@@ -66,4 +67,23 @@ export function hiddenPrefixes(filter: NameFilter): string[] {
 
 function asksForInternal({ type = "", prefix = "" }: NameFilter): boolean {
   return [type, prefix].some((name) => splitId(name).id.startsWith("slct."));
+}
+
+export type ChannelChange = "send" | "receive" | "close";
+
+/**
+ * What a person can do to a channel without breaking a run. The SDK alone knows the format of the values of an internal
+ * channel, such as the result of a run, so that allows nothing.
+ */
+export function changesByHand(chan: string): readonly ChannelChange[] {
+  if (isOfLimit(chan)) return [];
+  const owner = ownerOf(chan);
+  // The ID of a run has a slash, so `jobs/result` is a channel like any other.
+  if (!owner?.includes("/")) return ["send", "receive", "close"];
+  if (isPromiseOf(owner, chan) || (isInboxOf(owner, chan) && requestNameIn(chan) === undefined)) return ["send"];
+  return isPrivateTo(owner, chan) && !chan.endsWith("/heartbeat") ? ["send", "receive", "close"] : [];
+}
+
+export function isInternalChannel(chan: string): boolean {
+  return changesByHand(chan).length === 0;
 }

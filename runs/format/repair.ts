@@ -91,6 +91,12 @@ export function withRepair(log: RepairLog, repair: Omit<StoredRepair, "n">): Rep
   return { ...log, repairs };
 }
 
+/** What people call the kind of a record. The beginning of a fork is stored as a retry, and is the only one with a name. */
+export function kindText({ Kind, Name }: Pick<RecordOut, "Kind" | "Name">): string {
+  if (Kind === "retry" && Name !== undefined) return "fork";
+  return Kind === "message" ? "signal" : Kind;
+}
+
 type Shown = { readonly [K in "Name" | "Step" | "CodeVersion" | "By" | "Reason"]?: RecordOut[K] | undefined };
 
 /** The text for a record of the kind `retry` or `repair`: `settled charge by ada: paid by phone`. */

@@ -6,6 +6,8 @@ import type { ChangeOut, ValuesOut } from "../../protocol/inspection.js";
 import { inboxPrefix } from "../../protocol/names.js";
 import { storedSignalOf } from "../format/run.js";
 import type { RecordOut, TimelineOut } from "../../protocol/runs.js";
+import type { Repair } from "../format/repair.js";
+import { withoutPauses } from "../views/time-spent.js";
 import { timelineOf, type Page, type Unread } from "../views/timeline.js";
 import { indexFor } from "./journal-index.js";
 import { surveyOf } from "./read.js";
@@ -22,6 +24,8 @@ export interface TimelineQuery extends PageQuery {
 /** A timeline looks at this many inboxes, and shows at most `unreadMax` unread signals. */
 const inboxesMax = 100;
 const unreadMax = 100;
+/** An earlier page reads the history of the run only if a time in a queue is long enough to hide a pause. */
+const pauseMsMin = 1000;
 
 /**
  * The cursor is a position in the journal.
@@ -41,6 +45,8 @@ export async function readTimeline(service: StateApi, id: string, query: Timelin
   let history: Promise<readonly ChangeOut[]> | undefined;
   const changes = () => (history ??= service.inspect("history", id).then(({ Changes }) => Changes));
   const returns = isLast ? (await changes()).filter(({ Kind }) => Kind === "returned").reverse() : [];
+  let log: Promise<readonly Repair[]> | undefined;
+  const repairs = () => (log ??= readRepairs(service, view.state));
   const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, view)) : view, {
     entries,
     isFirst,
@@ -52,10 +58,12 @@ export async function readTimeline(service: StateApi, id: string, query: Timelin
     problem: summary.Problem ?? stuck,
     unread,
     returns,
-    repairs: isLast ? await readRepairs(service, view.state) : [],
+    repairs: isLast ? await repairs() : [],
   });
   const next = order === "oldest" ? !isLast && to : !isFirst && from;
-  return { ...timeline, Records: await withSenders(timeline.Records, changes), Cursor: next ? String(next) : null };
+  const mayHavePaused = isLast || timeline.Records.some(({ QueuedMs = 0 }) => QueuedMs >= pauseMsMin);
+  const records = mayHavePaused ? withoutPauses(timeline.Records, await changes(), await repairs()) : timeline.Records;
+  return { ...timeline, Records: await withSenders(records, changes), Cursor: next ? String(next) : null };
 }
 
 async function unreadOf(service: StateApi, id: string): Promise<Unread[]> {

@@ -6,7 +6,7 @@ import type { LinkOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { objectionToChange } from "../format/internal.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPromiseOf, isReceiptChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
-import type { LimitWaitOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
+import type { LimitWaitOut, RecordOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
 import { subjectOf, type Situation } from "./situation.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { inboxesOf, inboxNamesIn } from "./waiting.js";
@@ -33,6 +33,14 @@ type Change =
 export type RepairAdvice = { readonly id: string } & (
   { readonly kind: "tryNow" | "changeVersion" } | { readonly kind: "settle" | "reset"; readonly step: string }
 );
+
+/** What stands before the command or the button of a repair. */
+export const repairPrefaces: Readonly<Record<RepairAdvice["kind"], string>> = {
+  tryNow: "To try at once:",
+  settle: "If you have done its work by hand:",
+  reset: "To see what a reset repeats:",
+  changeVersion: "To see what a reset repeats:",
+};
 
 /** At most this many inboxes get an action, and at most this many other waits. */
 const waitsMax = 4;
@@ -68,6 +76,11 @@ export function ownProblemOf(run: RunOut | undefined): RunProblemOut | undefined
   return run?.Problem?.Code === "stuck" ? undefined : run?.Problem;
 }
 
+/** The cancellation or the timeout that no worker has given to the code yet. */
+export function unreadCancellationOf(run: RunOut | undefined): RecordOut | undefined {
+  return run?.Now.find(({ Kind }) => Kind === "cancel");
+}
+
 /** The repairs for the problem of the run, or else for the problem of the first run that blocks it. */
 export function repairsOf(situation: Situation): RepairAdvice[] {
   const run = ownProblemOf(situation.run) ? situation.run : situation.blockers?.[0]?.run;
@@ -94,6 +107,8 @@ export function actionsOf(situation: Situation): [Action, ...Action[]] {
   const { run } = situation;
   const look: Action = { kind: run ? "timeline" : "history", id: subjectOf(situation).ID };
   const all: Action[] = [...remediesOf(situation), look, ...forWaits(situation)];
+  if (run && unreadCancellationOf(run) && !all.some(({ kind }) => kind === "terminate"))
+    all.push({ kind: "terminate", id: run.ID });
   if (run?.Limit) all.push({ kind: "listLimits" });
   const [first = look, ...rest] = new Map(all.map((action) => [JSON.stringify(action), action])).values();
   return [first, ...rest];
@@ -132,6 +147,8 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
     case "held":
       return [{ kind: "watch", id, preface: "end the hold, then" }];
     case "no_worker":
+      if (unreadCancellationOf(run))
+        return [{ kind: "terminate", id, preface: `start a worker for ${type}, or` }, { kind: "listWorkers" }];
       return [{ kind: "listWorkers", preface: `start a worker for ${type}, then` }];
     case "no_version": {
       const code = CodeVersion ? `version ${CodeVersion}` : "a newer worker";

@@ -3,7 +3,15 @@
  *
  * The result is data. `slct run why` and the console show it, and test/runs/explanation.test.ts tests both with one table.
  */
-import { actionsOf, hintOf, ownProblemOf, type Action } from "./advice.js";
+import {
+  actionsOf,
+  hintOf,
+  ownProblemOf,
+  repairsOf,
+  unreadCancellationOf,
+  type Action,
+  type RepairAdvice,
+} from "./advice.js";
 import type { StateOut } from "../../protocol/responses.js";
 import type { FindingOut, WhyOut } from "../../protocol/inspection.js";
 import { typeOf } from "../../protocol/names.js";
@@ -32,6 +40,7 @@ export interface Explanation {
   readonly hint: string | undefined;
   /** The most useful action is first. */
   readonly actions: readonly [Action, ...Action[]];
+  readonly repairs: readonly RepairAdvice[];
 }
 
 export interface BlockerExplanation {
@@ -64,6 +73,7 @@ export function explain(situation: Situation): Explanation {
     isStuck: (run?.Problem ?? why?.Circle) !== undefined || Status === "failed" || gaveUp(PausedReason),
     hint: hintOf(situation),
     actions: actionsOf(situation),
+    repairs: repairsOf(situation),
   };
 }
 
@@ -80,6 +90,7 @@ function statementsOf(situation: Situation): Statement[] {
     ...about("deadlock", why?.Circle && deadlockPhrase(ID, why.Circle, run ? "run" : "state")),
     ...about("status", run && endPhrase(run)),
     ...about("status", ...((run?.Problem ?? run?.EndedAt) === undefined ? statusPhrases(situation) : [])),
+    ...about("status", run && cancellationPhrase(run)),
     ...about("limit", run?.Limit && [run.Limit.Message]),
     ...about(
       "limit",
@@ -88,6 +99,14 @@ function statementsOf(situation: Situation): Statement[] {
   ];
   const first = Status === "waiting" && statements.length === 0 ? about("waits", waitsPhrase(situation)) : statements;
   return [...first, ...about("status", why && suspensionPhrase(why), run && unreadPhrase(run))];
+}
+
+function cancellationPhrase(run: RunOut): Phrase | undefined {
+  const { Name, EndedAt } = unreadCancellationOf(run) ?? {};
+  if (EndedAt === undefined) return undefined;
+  const [what, stop] = Name === "timeout" ? ["has timed out", "timeout"] : ["was cancelled", "cancellation"];
+  const need = run.Status === "paused" ? "a resume" : "a worker";
+  return [`It ${what} `, age(EndedAt), ` ago. The ${stop} waits for ${need}, because the code must handle it.`];
 }
 
 function unreadPhrase({ Unread = {} }: RunOut): Phrase | undefined {

@@ -62,13 +62,16 @@ export function owedOf(
     return Labels?.[markLabel] === "owed" ? { Code: "owed", Message: "A compensation has failed.", Since } : undefined;
   const owed = owedBy(done);
   if (typeof owed?.error?.message !== "string") return undefined;
-  const { error, op: Op, is, isFinal } = owed;
+  const { error, op: Op, is, isFinal, isUntried } = owed;
   const where = typeof is === "string" && is.startsWith("step ") ? ` in ${is}` : "";
   const isLost = typeof is === "string" && /^(?:close|send|recv \S+ \| send) \S+$/.test(is);
   const skip = isLost ? ` If a retry does not help, settle operation ${Op} with any value to skip it.` : "";
   const advice = isFinal ? " No retry can finish it, so reverse the work by hand." : skip;
   const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, advice && ".");
-  const Message = `A compensation has failed${where}: ${cause}${advice}`;
+  const what = isUntried
+    ? "Its code is broken, so it has ended without running any compensations that it may have"
+    : `A compensation has failed${where}`;
+  const Message = `${what}: ${cause}${advice}`;
   return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
 }
 

@@ -291,7 +291,9 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given:
     return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, context) };
   const purpose = channelPurpose(won, context);
   const refused = wait.refusal && { Status: "refused" as const, Error: errorOut(wait.refusal) };
-  return { ...fired, ...purpose, ...receivedBy(wait, purpose?.Kind), ...refused };
+  // The journal keeps only a placeholder for the value of a refused signal or request.
+  const dropped = refused && (purpose?.Kind === "message" || purpose?.Kind === "request") && { Output: undefined };
+  return { ...fired, ...purpose, ...receivedBy(wait, purpose?.Kind), ...refused, ...dropped };
 }
 
 /** How a signal or a request to another run has ended, or how the wait for a reply has ended. */

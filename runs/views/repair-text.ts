@@ -6,7 +6,8 @@ import { unreadOp, type DroppedOut, type RetryOut, type TotalOut } from "../../p
 
 export function owedSentences({ Owed = [] }: RetryOut): string[] {
   return Owed.map(
-    (id) => `A compensation of ${id} has failed. The retry only finishes it, and the run ends with its first error.`,
+    (id) =>
+      `${id} has not finished its compensations. The retry only finishes them, and the run ends with its first error.`,
   );
 }
 

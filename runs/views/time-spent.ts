@@ -4,7 +4,12 @@
  * Branches and children overlap, so each moment counts once: as work if any step ran, else as queue if any run waited
  * for a worker, else as a wait.
  */
+import type { ChangeOut } from "../../protocol/inspection.js";
+import type { Repair } from "../format/repair.js";
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
+
+/** The clock of a worker may be behind that of the log, so the code can seem to continue before the resume. */
+const clockMarginMs = 250;
 
 /** A period of time, in unix milliseconds. */
 export interface Span {
@@ -86,6 +91,29 @@ export function childOf({ Kind, Child }: RecordOut): string | undefined {
 
 export function isOpen({ Status }: RecordOut): boolean {
   return Status === "running" || Status === "retrying" || Status === "waiting";
+}
+
+/**
+ * A worker notes only when a case has fired and when the code got it. If the run was resumed in between, it has waited
+ * for a worker only since then. The history has each recent resume, and the repairs have older ones.
+ */
+export function withoutPauses(
+  records: readonly RecordOut[],
+  changes: readonly ChangeOut[],
+  repairs: readonly Repair[],
+): RecordOut[] {
+  const resumes = [
+    ...changes.flatMap(({ Kind, At }) => (Kind === "resumed" ? At : [])),
+    ...repairs.flatMap(({ what, t }) => (what === "resume" ? t : [])),
+  ];
+  return records.map((record) => {
+    const { EndedAt, QueuedMs } = record;
+    if (EndedAt === undefined || !QueuedMs) return record;
+    const takenAt = EndedAt + QueuedMs;
+    const latestAt = takenAt + Math.min(clockMarginMs, QueuedMs);
+    const resumedAt = Math.max(EndedAt, ...resumes.filter((at) => at <= latestAt));
+    return { ...record, QueuedMs: Math.max(0, takenAt - resumedAt) };
+  });
 }
 
 /** The time since the run was queued, if it is queued now. No record has that time until a worker takes the run. */

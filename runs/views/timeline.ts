@@ -3,7 +3,7 @@
  */
 import { plainView } from "../../protocol/forms.js";
 import { caseOps } from "../../protocol/case-ops.js";
-import { namespaceOf, stepTakeEnding } from "../../protocol/frozen/names.js";
+import { cancelSelect, namespaceOf, stepTakeEnding } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { ChangeOut } from "../../protocol/inspection.js";
 import type { Json, ResultOut, SelectOut } from "../../protocol/responses.js";
@@ -261,19 +261,29 @@ function valueAt(op: string, chan: string | undefined, view: RunView): Draft {
 
 // ------------------------------------------------------------------------------------------------------ what is open
 
-function openOf(view: RunView, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
+function openOf(view: RunView, page: Pick<Page, "entries" | "holder" | "problem">): Draft[] {
+  const { entries, holder } = page;
   const { run, state, status } = view;
   const loops = Object.entries(run?.loops ?? {}).map(([Op, { n, t }]): Draft => {
     return { Op, Kind: "loop", Status: "running", StartedAt: t, Iteration: n };
   });
   const open = [...loops, ...(run ? stepsOf(view, run, holder) : []), ...waitsOf(view, entries)];
-  if (!isEnd(status)) return open;
+  if (!isEnd(status)) return [...open, ...cancellationOf(view, page)];
   const Status = status === "terminated" ? status : "cancelled";
   return open.map((one) =>
     one.Status === "completed" || one.Status === "unread"
       ? one
       : { ...one, Status, EndedAt: state.UpdatedAt, DueAt: undefined },
   );
+}
+
+/** A cancellation or a timeout that waits for a worker. A worker that lacks the version holds the run for a moment. */
+function cancellationOf({ state, codec }: RunView, { entries, problem }: Pick<Page, "entries" | "problem">): Draft[] {
+  const fired = state.Selects.find(({ ID }) => ID === cancelSelect)?.Result;
+  const hasWorker = state.Status === "running" && problem?.Code !== "no_version";
+  if (fired === undefined || hasWorker || entries.some(({ op }) => op === cancelSelect)) return [];
+  const why = fired.Case > 0 ? { Name: "timeout" } : { Output: codec ? undefined : (fired.Data ?? undefined) };
+  return [{ Op: cancelSelect, Kind: "cancel", Status: "unread", ...instant(fired.At), ...why }];
 }
 
 function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined): Draft[] {

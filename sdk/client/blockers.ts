@@ -8,17 +8,20 @@ import { ownProblemOf } from "../../runs/views/advice.js";
 import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
 import { typeOf } from "../../protocol/names.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
-import type { Blocker } from "../../runs/views/situation.js";
+import type { Blocker, Situation, Surroundings } from "../../runs/views/situation.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 
-/** Both functions give undefined if the service refuses the read. */
+/** Each function gives undefined if the service refuses the request. */
 export interface RunReader {
   readonly getRun: (id: string) => Promise<RunOut | undefined>;
   readonly listRuns: (filter: {
     type: string;
-    status: "retrying" | "paused";
+    status?: "retrying" | "paused";
+    counts?: true;
     limit: number;
   }) => Promise<RunsOut | undefined>;
+  /** The dry run of a forced retry. */
+  readonly previewRetry: (id: string) => Promise<object | undefined>;
 }
 
 /** At most this many runs are read one by one. If there are more, lists find those that are retrying or paused. */
@@ -26,8 +29,21 @@ const readsMax = 20;
 const listed = { typesMax: 5, runsMax: 1000 } as const;
 const blockersMax = 3;
 
+/** Reads what other runs add to the explanation of a run or a state. */
+export async function readSurroundings({ why, run }: Situation, reader: RunReader): Promise<Surroundings> {
+  const isRetrying = run?.Problem?.Code === "retrying";
+  const page = isRetrying ? await reader.listRuns({ type: run.Type, counts: true, limit: 1 }) : undefined;
+  const others = page?.Counts && { count: Math.max(0, page.Counts.retrying - 1), isComplete: page.Complete !== false };
+  const last = run?.Limit?.Value === "0" ? undefined : run?.Limit?.Holders?.at(-1);
+  const holder = last && (await reader.getRun(last.ID));
+  // A refusal that `force` lifts names the ways out, so its dry run is worth a look too.
+  const mayRetry = run?.Status === "failed" || run?.Problem?.Code === "owed";
+  const canRetry = mayRetry && (await reader.previewRetry(run.ID)) !== undefined;
+  return { others, holder, canRetry, blockers: why ? await findBlockers(why, reader) : [] };
+}
+
 /** Runs with a problem come first, and among them the nearest. */
-export async function findBlockers({ ID, Links }: WhyOut, reader: RunReader): Promise<Blocker[]> {
+async function findBlockers({ ID, Links }: WhyOut, reader: RunReader): Promise<Blocker[]> {
   const paths = pathsFrom(ID, Links);
   const ids = [...paths.keys()].filter((id) => id !== ID);
   const suspects = ids.length > readsMax ? await pausedOrRetrying(ids, reader) : [];

@@ -112,6 +112,19 @@ const situations: Readonly<Record<string, Row>> = {
     command: "start a worker for order, then look for it with slct workers",
     page: ["Start a worker for order, then look for it among the workers.", "[See the workers]"],
   },
+  "a cancellation without a worker": {
+    facts: open("pending", {
+      ...problem("no_worker"),
+      Now: [{ Op: "cancel", Kind: "cancel", Status: "unread", EndedAt: nowMs - 5000 }],
+    }),
+    says: [
+      "It has a problem.",
+      "It was cancelled 5 s ago. The cancellation waits for a worker, because the code must handle it.",
+    ],
+    actions: ["terminate", "listWorkers", "timeline"],
+    command: "start a worker for order, or slct run terminate order/1",
+    page: ["Start a worker for order, or terminate order/1.", "[Terminate order/1…]", "[See the workers]"],
+  },
   "a hold": {
     facts: open("pending", problem("held")),
     says: ["It has a problem."],
@@ -124,14 +137,14 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["It has a problem."],
     actions: ["terminate", "listWorkers", "timeline"],
     command: "deploy version 7, or slct run terminate order/1",
-    page: ["Deploy version 7, or terminate order/1.", "[See the workers]"],
+    page: ["Deploy version 7, or terminate order/1.", "[Terminate order/1…]", "[See the workers]"],
   },
   "changed code": {
     facts: open("paused", problem("code_changed")),
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
     command: "deploy the code that this run began with, then slct run resume order/1",
-    page: ["Deploy the code that this run began with, then resume order/1."],
+    page: ["Deploy the code that this run began with, then resume order/1.", "[Resume order/1…]"],
   },
   "changed code, before the pause": {
     facts: open("pending", problem("code_changed")),
@@ -145,28 +158,28 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
     command: "correct the code and deploy it, then slct run resume order/1",
-    page: ["Correct the code and deploy it, then resume order/1."],
+    page: ["Correct the code and deploy it, then resume order/1.", "[Resume order/1…]"],
   },
   "too much data": {
     facts: open("paused", problem("too_large")),
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
     command: "deploy code that stores less, or raise the limit, then slct run resume order/1",
-    page: ["Deploy code that stores less, or raise the limit, then resume order/1."],
+    page: ["Deploy code that stores less, or raise the limit, then resume order/1.", "[Resume order/1…]"],
   },
   "a refused commit": {
     facts: open("paused", problem("refused")),
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
     command: "remove the cause of this refusal, then slct run resume order/1",
-    page: ["Remove the cause of this refusal, then resume order/1."],
+    page: ["Remove the cause of this refusal, then resume order/1.", "[Resume order/1…]"],
   },
   "no attempts left": {
     facts: open("paused", problem("out_of_attempts")),
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
     command: "remove what makes the attempts fail, then slct run resume order/1",
-    page: ["Remove what makes the attempts fail, then resume order/1."],
+    page: ["Remove what makes the attempts fail, then resume order/1.", "[Resume order/1…]"],
   },
   "a run that is stuck": {
     facts: open("waiting", problem("stuck"), { Links: [childLink] }),
@@ -194,7 +207,7 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["It has a problem.", "It was cancelled after 2.0 s."],
     actions: ["retry", "timeline"],
     command: "remove the cause of that failure, then slct run retry order/1",
-    page: ["Remove the cause of that failure, then retry order/1."],
+    page: ["Remove the cause of that failure, then retry order/1.", "[Retry order/1…]"],
   },
   "a failed compensation that no retry can finish": {
     facts: { ...ended({ Status: "failed", ...problem("owed") }), canRetry: false },
@@ -208,7 +221,7 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["It failed after 2.0 s: Declined: no money"],
     actions: ["previewRetry", "timeline"],
     command: "slct run retry --dry-run order/1",
-    page: [],
+    page: ["[Retry order/1…]"],
   },
   "a completed run": {
     facts: ended({ Status: "completed" }),
@@ -240,7 +253,7 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["It was paused: audit"],
     actions: ["resume", "timeline"],
     command: "slct run resume order/1",
-    page: [],
+    page: ["[Resume order/1…]"],
   },
   "a full limit": {
     facts: atLimit({ Declared: "1/s", Key: "acme" }),
@@ -282,21 +295,21 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["Waits for the result of pay/1.", "pay/1 does not continue: It has a problem."],
     actions: ["resume", "timeline", "explain"],
     command: "correct the code and deploy it, then slct run resume pay/1",
-    page: ["Correct the code and deploy it, then resume pay/1.", "[Open pay/1]"],
+    page: ["Correct the code and deploy it, then resume pay/1.", "[Resume pay/1…]", "[Open pay/1]"],
   },
   "a paused child": {
     facts: blockedBy({ Status: "paused" }),
     says: ["Waits for the result of pay/1.", "pay/1 does not continue: It was paused."],
     actions: ["resume", "timeline", "explain"],
     command: "slct run resume pay/1",
-    page: ["[Open pay/1]"],
+    page: ["[Resume pay/1…]", "[Open pay/1]"],
   },
   "a run that does not exist": {
     facts: waitingAt([wait("recv", childLink.Chan)]),
     says: ["Waits for the result of pay/1."],
     actions: ["cancel", "timeline"],
     command: "start the run pay/1, or slct run cancel order/1",
-    page: ["Start the run pay/1, or cancel order/1."],
+    page: ["Start the run pay/1, or cancel order/1.", "[Cancel order/1…]"],
   },
   "a deadlock": {
     facts: waitingAt(atChild.why.Waits, {
@@ -305,7 +318,7 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["Waits in a cycle of 2 runs. A timer may end it in 5 s."],
     actions: ["cancel", "explain", "timeline"],
     command: "slct run cancel order/1",
-    page: ["[Open pay/1]"],
+    page: ["Next: cancel order/1.", "[Cancel order/1…]", "[Open pay/1]"],
   },
   "a state at a channel": {
     facts: state({ Waits: [wait("recv", "paid")] }),
@@ -380,7 +393,7 @@ test("the table has each problem", () => {
 test("the run alone is enough to offer its signals, and the page of its state sends to their channels", () => {
   const Cases = [{ Op: "recv", Chan: `${inboxPrefix(id)}f00d`, Inbox: "a/b" }] as const;
   const Now = [{ Op: "1", Kind: "message", Status: "waiting", Cases }] as const;
-  const { actions } = explain({ run: runOut({ Status: "paused", Now }) });
+  const { actions } = explain({ run: runOut({ Status: "running", Now }) });
   const textsOn = (isRun: boolean) => controlsOf(actions, { id, isRun, mayWrite: () => true }).map(({ text }) => text);
   expect([textsOn(true), textsOn(false)]).toEqual([["Tell a/b…"], [`Send to ${Cases[0].Chan}…`]]);
 });

@@ -66,7 +66,7 @@ const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: strin
   },
   owed: {
     meaning:
-      "The run has ended, and [a compensation has failed](../sdk/failed-runs.md#failed-compensations). An ended run can have no other problem.",
+      "The run has ended, and [a compensation has failed](../sdk/failed-runs.md#failed-compensations), or broken code has kept it from running those that it may have. An ended run can have no other problem.",
     remedy: "Remove the cause, and use `slct run retry ID`.",
   },
 };

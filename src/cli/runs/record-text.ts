@@ -6,7 +6,7 @@ import { tokensText } from "../../../runs/views/timeline-tokens.js";
 import { itemsText } from "../../../runs/format/maps.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { inboxPrefix, isInboxOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.js";
-import { repairText } from "../../../runs/format/repair.js";
+import { kindText, repairText } from "../../../runs/format/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../runs/format/trace.js";
 import { readableJson } from "../../../runs/views/value-text.js";
@@ -56,13 +56,7 @@ export function recordText(record: RecordOut, setting: Setting): RecordText {
   const short = shortName(record, name);
   const json = Cut === undefined || typeof Output !== "string" ? valueText(Output) : readableJson(Output, Cut);
   return {
-    cells: [
-      /^\d/.test(Op) ? Op : "",
-      Kind === "message" ? "signal" : Kind,
-      short ?? name,
-      statusOf(record),
-      durationOf(record, setting),
-    ],
+    cells: [/^\d/.test(Op) ? Op : "", kindText(record), short ?? name, statusOf(record), durationOf(record, setting)],
     notes: notes.filter((note) => note !== undefined && note !== false),
     value: Output === undefined ? undefined : json,
     lines: [

@@ -3,7 +3,7 @@
  *
  * test/e2e/cli/advice.test.ts and verbs.test.ts execute these commands.
  */
-import type { Action, RepairAdvice } from "../../../runs/views/advice.js";
+import { repairPrefaces, type Action, type RepairAdvice } from "../../../runs/views/advice.js";
 import { splitId } from "../../../protocol/frozen/names.js";
 import type { LimitWaitOut } from "../../../protocol/runs.js";
 import { option, type Suggest } from "../suggestions.js";
@@ -14,16 +14,20 @@ export function actionText(action: Action, suggest: Suggest): string {
 }
 
 export function repairAdviceText(repair: RepairAdvice, suggest: Suggest): string {
+  return `${repairPrefaces[repair.kind]} ${repairCommandOf(repair, suggest)}`;
+}
+
+function repairCommandOf(repair: RepairAdvice, suggest: Suggest): string {
   const { id } = repair;
   switch (repair.kind) {
     case "tryNow":
-      return `To try at once: ${suggest("run retry --now", id)}`;
+      return suggest("run retry --now", id);
     case "settle":
-      return `If you have done its work by hand: ${suggest("run settle --value VALUE", id, repair.step)}`;
+      return suggest("run settle --value VALUE", id, repair.step);
     case "reset":
-      return `To see what a reset repeats: ${suggest(`run reset --dry-run ${option("from", repair.step)}`, id)}`;
+      return suggest(`run reset --dry-run ${option("from", repair.step)}`, id);
     case "changeVersion":
-      return `To see what a reset repeats: ${suggest("run reset --dry-run --from STEP --code-version VERSION", id)}`;
+      return suggest("run reset --dry-run --from STEP --code-version VERSION", id);
   }
 }
 

@@ -10,7 +10,7 @@ import type { RunOut } from "../../../protocol/runs.js";
 import type { Surroundings } from "../../../runs/views/situation.js";
 import { inboxNamesIn } from "../../../runs/views/waiting.js";
 import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
-import { findBlockers } from "../../../sdk/client/blockers.js";
+import { readSurroundings } from "../../../sdk/client/blockers.js";
 
 export interface Facts extends Surroundings {
   readonly why: WhyOut;
@@ -39,23 +39,21 @@ export async function readFacts(client: Client, id: string, options: CallOptions
     optional(client.run(id).get(options)),
     Promise.all([...shared].map(readQueue)),
   ]);
-  const others = run?.Problem?.Code === "retrying" ? await countOthers(client, run, options) : undefined;
-  const last = run?.Limit?.Value === "0" ? undefined : run?.Limit?.Holders?.at(-1);
-  const holder = last && (await optional(client.run(last.ID).get(options)));
-  const mayRetry = run?.Status === "failed" || run?.Problem?.Code === "owed";
-  // A refusal that `force` lifts names the ways out, so its dry run is worth a look too.
-  const plan = mayRetry ? await optional(client.previewRetry(id, { ...options, force: true })) : undefined;
   const isAtInbox = why.Waits.some(({ Chan }) => isInboxOf(id, Chan ?? ""));
   const inboxes = isAtInbox
     ? await optional(client.listChannels({ ...options, prefix: inboxPrefix(id), limit: inboxesMax }))
     : undefined;
   const unread = inboxes?.Channels.filter(({ Values }) => Values > 0) ?? [];
-  const blockers = await findBlockers(why, {
-    getRun: (one) => optional(client.run(one).get(options)),
-    listRuns: (filter) => optional(client.listRuns({ ...options, ...filter })),
-  });
+  const around = await readSurroundings(
+    { why, run },
+    {
+      getRun: (one) => optional(client.run(one).get(options)),
+      listRuns: (filter) => optional(client.listRuns({ ...options, ...filter })),
+      previewRetry: (one) => optional(client.previewRetry(one, { ...options, force: true })),
+    },
+  );
   const told = await readInboxes(client, { why, run, unread }, options);
-  return { why, run, others, holder, unread, blockers, ...told, queues: new Map(queues), canRetry: plan !== undefined };
+  return { why, run, ...around, unread, ...told, queues: new Map(queues) };
 }
 
 /** The timeline has the question of an agent, and the names of unread signals. */
@@ -76,11 +74,6 @@ async function readInboxes(client: Client, { why: { ID, Waits }, run, unread = [
 
 function sharedChannel({ Chan, Of = 1 }: WaitOut): string[] {
   return Chan && Of > 1 ? [Chan] : [];
-}
-
-async function countOthers(client: Client, { Type }: RunOut, options: CallOptions): Promise<Facts["others"]> {
-  const page = await optional(client.listRuns({ ...options, type: Type, counts: true, limit: 1 }));
-  return page?.Counts && { count: Math.max(0, page.Counts.retrying - 1), isComplete: page.Complete !== false };
 }
 
 function optional<T>(response: Promise<T>): Promise<T | undefined> {

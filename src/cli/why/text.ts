@@ -1,7 +1,6 @@
 /**
  * The text of `slct run why`: the explanation, with a list of the waits and of the wait-for graph.
  */
-import { repairsOf } from "../../../runs/views/advice.js";
 import { explain } from "../../../runs/views/explanation.js";
 import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
@@ -37,7 +36,7 @@ type Line = string | false | 0 | undefined;
 export function whyText(facts: Facts, suggest = suggester()): string {
   const { why, run, unread = [], names } = facts;
   const { ID, Status } = why;
-  const { sentence, topic, trace, notes, lastError, blockers, hint, actions } = explain(facts);
+  const { sentence, topic, trace, notes, lastError, blockers, hint, actions, repairs } = explain(facts);
   const waits = listedWaits(facts);
   const nowMs = Date.now();
   const lines = [
@@ -57,7 +56,7 @@ export function whyText(facts: Facts, suggest = suggester()): string {
     ...graphLines(facts),
     !why.Complete && incomplete,
     hint,
-    ...repairsOf(facts).map((repair) => repairAdviceText(repair, suggest)),
+    ...repairs.map((repair) => repairAdviceText(repair, suggest)),
     `Next: ${actionText(actions[0], suggest)}`,
   ];
   return lines.map((line) => (line ? `${visible(line)}\n` : "")).join("");

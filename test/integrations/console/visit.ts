@@ -18,8 +18,8 @@ export function withConsole(flags: () => readonly string[] = () => [], nodes = 1
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.close()]));
 
-  const visit = async (view: string): Promise<Page> => {
-    const { api } = cluster.member("n1");
+  /** @param api the address of a proxy */
+  const visit = async (view: string, api = cluster.member("n1").api): Promise<Page> => {
     const page = await context.newPage();
     const problems: string[] = [];
     page.on("pageerror", ({ message }) => problems.push(message));
