@@ -33,7 +33,7 @@ function textOf(run: Partial<RunOut>, records: readonly RecordOut[], children: r
 test("docs/sdk/debugging.md shows what the command prints", () => {
   const busy = { Worker: "pay-2", Error: { Message: "bank is busy" } };
   const Cases = [{ Op: "recv", Chan: "order/17/~in/approve" }, { Op: "time" }] as const;
-  const approved = { Cases, Case: 0, DueAt: at(86_400), From: "backoffice", Output: { yes: true } };
+  const approved = { Cases, Case: 0, DueAt: at(86_400), From: "backoffice", By: "backoffice", Output: { yes: true } };
   const Attempts = [
     { Attempt: 1, ...span(543, 543.25), ...busy },
     { Attempt: 2, ...span(640, 640.125), ...busy },
