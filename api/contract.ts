@@ -182,6 +182,8 @@ export interface Responses {
   readonly TakeLimits: inspection.TakeLimitsOut;
   readonly Workers: runs.WorkersOut;
   readonly Queues: runs.QueuesOut;
+  readonly Use: inspection.UseOut;
+  readonly Namespaces: inspection.NamespacesOut;
   readonly Token: inspection.TokenOut;
   readonly SignIn: SignInOut;
 

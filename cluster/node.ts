@@ -260,14 +260,16 @@ export interface ChanRecord {
 /** One of the reads of docs/reference/problems.md. */
 export interface Question {
   readonly kind:
-    | ("why" | "history" | "traffic" | "waiters" | "values" | "stuck")
-    | ("findings" | "groups" | "timers" | "limits" | "workers" | "queues");
+    | ("why" | "history" | "traffic" | "waiters" | "values" | "stuck" | "use")
+    | ("findings" | "groups" | "timers" | "limits" | "workers" | "queues" | "namespaces" | "defaults");
   /** The state, the channel, or the prefix of a list. */
   readonly name: string;
   readonly cursor?: string;
   readonly limit: number;
   /** Shorter waits are no findings. */
   readonly olderMs: number;
+  /** For `use`: the key whose queue is listed. */
+  readonly key?: string;
   /** For `queues`: count only these types, each with its namespace. */
   readonly types?: readonly string[];
   /** The prefixes of the names that the response may show. Default: all. */
@@ -285,6 +287,8 @@ export type Inspection =
   | out.GroupsOut
   | out.TimersOut
   | out.TakeLimitsOut
+  | out.UseOut
+  | out.NamespacesOut
   | WorkersOut
   | QueuesOut;
 

@@ -5,6 +5,8 @@ export const menu = [
   { view: "runs", title: "Runs", key: "r" },
   { view: "overview", title: "Overview", key: "o" },
   { view: "workers", title: "Workers", key: "q" },
+  { view: "limits", title: "Limits", key: "l" },
+  { view: "schedules", title: "Schedules", key: "d" },
   { view: "states", title: "States", key: "p" },
   { view: "channels", title: "Channels", key: "c" },
   { view: "graph", title: "Who waits", key: "w" },

@@ -18,8 +18,10 @@ import { ChannelView } from "./views/channel.js";
 import { Channels } from "./views/channels.js";
 import { SignIn } from "./views/doors.js";
 import { WhoWaits } from "./views/graph.js";
+import { Limits, LimitView } from "./views/limits.js";
 import { Overview, sentence } from "./views/overview.js";
 import { Playground } from "./views/playground.js";
+import { ScheduleDetail, Schedules } from "./views/schedules.js";
 import { StateView } from "./views/state.js";
 import { States } from "./views/states.js";
 import { Runs } from "./views/runs.js";
@@ -31,6 +33,10 @@ const views = new Map<string, ComponentType<{ name: string }>>([
   ["run", RunView],
   ["overview", Overview],
   ["workers", Workers],
+  ["limits", Limits],
+  ["limit", LimitView],
+  ["schedules", Schedules],
+  ["schedule", ScheduleDetail],
   ["states", States],
   ["state", StateView],
   ["channels", Channels],

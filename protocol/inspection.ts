@@ -74,13 +74,14 @@ export interface FindingOut {
   readonly Kind:
     | ("circle" | "orphan" | "full" | "failed")
     | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying" | "given_back" | "owed")
-    | ("held" | "stuck" | "stalled" | "undelivered" | "unread" | "returned");
+    | ("held" | "stuck" | "stalled" | "undelivered" | "unread" | "returned" | "stopped");
   readonly Since: number;
   /**
    * The IDs of the states. For `full`, they are the first senders, and for `returned` the sender of the value. For
    * `no_worker` and `no_version`, they are some of the runs of one type.
    */
   readonly Members: readonly string[];
+  /** For `stopped`, this is the ID of the limit. */
   readonly Chan?: string;
   readonly Links?: readonly LinkOut[];
   /** The first timer that may end a deadlock. */
@@ -235,6 +236,36 @@ export interface TimersOut {
 export interface TakeLimitsOut {
   readonly Limits: readonly { readonly ID: string; readonly Limit: LimitTraitOut }[];
   readonly Cursor: string | null;
+}
+
+/** One key of a limit. Each key has its own count and its own queue. */
+export interface KeyUseOut extends LimitUseOut {
+  /** The number of takes in the queue. */
+  readonly Waiting: number;
+}
+
+/** Who uses a limit, and who waits at it. */
+export interface UseOut {
+  /** The sums of all keys. */
+  readonly InUse: number;
+  readonly Waiting: number;
+  /** The 100 keys with the longest queues. A limit without keys has one item, unless nobody uses it. */
+  readonly Keys: readonly KeyUseOut[];
+  /** The key of `Holders` and `Waiters`: the one that was asked for, or else the first of `Keys`. */
+  readonly Key?: string;
+  /** Up to 10 states that have a permit. */
+  readonly Holders: readonly PartyOut[];
+  /** The first takes of the queue, in their order. A run appears once for each of its steps that wait. */
+  readonly Waiters: readonly { readonly Who: PartyOut; readonly Priority?: number }[];
+  /** False if the limit has more than 10,000 keys in use. The response covers only those. */
+  readonly Complete: boolean;
+}
+
+/** The namespaces that have runs. */
+export interface NamespacesOut {
+  readonly Namespaces: readonly string[];
+  /** False if a limit has cut the list. */
+  readonly Complete: boolean;
 }
 
 /** The name and the rights of the token that asks. */

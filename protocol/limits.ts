@@ -101,6 +101,16 @@ export interface LimitOut {
   readonly Keys: readonly { readonly Key: string; readonly Value: string }[];
   /** A program has created the limit for its takes, so it has no definition. */
   readonly OfTakes?: true;
+  /** Only the options of steps give this limit a value, so an operator cannot change it. It is listed with `use=true`, while it is in use. */
+  readonly OfSteps?: true;
+  /** With `use=true`: the ID of the limit's state, and the sums of all its keys. */
+  readonly Use?: {
+    readonly ID: string;
+    readonly InUse: number;
+    readonly Waiting: number;
+    /** False if the sums cover only 10,000 keys. */
+    readonly Complete: boolean;
+  };
 }
 
 /** `/limit` */

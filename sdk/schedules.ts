@@ -8,6 +8,7 @@ import { queuedName } from "../runs/format/internal.js";
 import { scheduleName } from "../protocol/names.js";
 import { timeInKey } from "../runs/format/schedule-keys.js";
 import { isEnvelope } from "../runs/format/run.js";
+import { scheduleIn } from "../runs/views/schedules.js";
 import type { Client } from "./client.js";
 import { accessOf } from "./client/access.js";
 import { decode } from "./values/codec.js";
@@ -115,13 +116,9 @@ export function schedules(client: Client): Schedules {
       await deleteIfEmpty(client, name);
     },
     async *list() {
-      for await (const { ID, Status, Vars = {} } of client.states({ prefix })) {
-        const {
-          times,
-          declared: _,
-          ...shown
-        } = Vars as unknown as Omit<ScheduleView, "name"> & Partial<Pick<Plan, "times" | "declared">>;
-        if (times !== undefined && !hasEnded(Status)) yield { name: ID.slice(prefix.length), ...times, ...shown };
+      for await (const state of client.states({ prefix })) {
+        const view = scheduleIn<ScheduleView>(state);
+        if (view !== undefined) yield view;
       }
     },
   };

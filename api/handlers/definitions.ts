@@ -3,6 +3,7 @@
  */
 import { definitionId, definitionsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
+import { ruleId } from "../../protocol/frozen/limits.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { isNamespace, isWorkflowName } from "../../protocol/names.js";
 import { declare, declareAll, endStops, listDefinitions, removeDefinition } from "../../runs/requests/definitions.js";
@@ -10,6 +11,7 @@ import { checkRead } from "../access/rights.js";
 import { json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
 import { definitionOf, nameOf } from "../wire/definitions.js";
 import { filterOf, flagOf } from "../wire/query.js";
+import { withUse } from "./limit-use.js";
 import type { RunHandler } from "./runs.js";
 import { limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
 import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
@@ -47,8 +49,14 @@ export const putAllDefinitions: RunHandler = async (exchange, service) => {
 
 export const getLimits: RunHandler = async (exchange, service) => {
   const space = spaceOf(exchange);
-  const declared = (await listRules(service, space)).map(limitOut);
-  const Limits = flagOf(exchange.query, "takes") ? [...declared, ...(await listTakeLimits(service, space))] : declared;
+  const ofTakes = flagOf(exchange.query, "takes") ? await listTakeLimits(service, space) : [];
+  const all = [
+    ...(await listRules(service, space)).map((rule) => [space + ruleId(rule), limitOut(rule)] as const),
+    ...ofTakes.map((limit) => [space + limit.Name, limit] as const),
+  ];
+  const Limits = flagOf(exchange.query, "use")
+    ? await withUse(exchange.api.node, space, all)
+    : all.map(([, limit]) => limit);
   return json(200, { Limits }, exchange.api.node.appliedIndex);
 };
 

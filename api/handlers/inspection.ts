@@ -16,7 +16,10 @@ export function inspect(kind: Question["kind"]): Handler {
     const name = subjectOf(exchange);
     const question = { kind, name, cursor: cursorOf(query), limit: limitOf(query), olderMs: msOf(query, "older") };
     const types = typesOf(query, name);
-    const { index, record } = await api.node.inspect(present({ ...question, types }), freshnessOf(exchange));
+    const { index, record } = await api.node.inspect(
+      present({ ...question, types, key: filterOf(query, "key") }),
+      freshnessOf(exchange),
+    );
     if (!record) throw new SlctError("not_found", `There is no state ${JSON.stringify(name)}.`);
     return json(
       200,

@@ -58,6 +58,13 @@ export const inspectionRoutes: Rows = {
       "| `put_back`, `changed`, `released`, `resumed`, `done`, `failed` | None. `put_back` is a commit. `changed` is a checkpoint or an amendment, but the checkpoints of a run are not listed. |",
     ],
   },
+  "GET /state/{id}/use": {
+    right: "names",
+    handler: inspect("use"),
+    summary: "Read who uses a limit and who waits at it, for each key. GET /limit?use=true has the ID of each limit.",
+    parameters: ["id", "limitKey", "limit", ...read],
+    responses: { 200: "Use" },
+  },
   "GET /channel/{chan}/traffic": {
     right: "names",
     handler: inspect("traffic"),
@@ -90,7 +97,7 @@ export const inspectionRoutes: Rows = {
     parameters: [...page, "older"],
     responses: { 200: "Findings" },
     description: [
-      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. A page of findings begins with missing workers and versions, and released runs. Failed compensations, unread values, the newest failed and paused states, retrying steps, returned values, full channels and the longest waits follow. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
+      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. A page of findings begins with missing workers and versions, released runs, and stopped limits. Failed compensations, unread values, the newest failed and paused states, retrying steps, returned values, full channels and the longest waits follow. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
     ],
   },
   "GET /waits": {
@@ -114,6 +121,13 @@ export const inspectionRoutes: Rows = {
     summary: "List the limits that programs have created for their takes.",
     parameters: [...page],
     responses: { 200: "TakeLimits" },
+  },
+  "GET /namespaces": {
+    right: "names",
+    handler: inspect("namespaces"),
+    summary: "List up to 1,000 namespaces that have runs or other states.",
+    parameters: ["prefix", ...read],
+    responses: { 200: "Namespaces" },
   },
   "GET /token": {
     right: "token",

@@ -185,6 +185,12 @@ export const parameters = {
   stored: query("stored", { type: "boolean" }, "For SDKs: true responds with Stored in place of Output and Error."),
   definedIn: query("namespace", { type: "string" }, "Default: the names without a namespace."),
   takes: query("takes", { type: "boolean" }, "true adds the limits that programs have created for their takes."),
+  use: query(
+    "use",
+    { type: "boolean" },
+    "true adds Use to each limit: its permits in use, and how many takes wait. It also adds the limits of steps that are in use.",
+  ),
+  limitKey: query("key", { type: "string" }, "The key whose holders and waiters are listed."),
   closedValue: query("value", { type: "boolean" }, "true adds the Value with which the channel was closed."),
   counts: query(
     "counts",

@@ -77,7 +77,7 @@ export const workerRoutes: Rows = {
     right: "names",
     handler: overStates(getLimits),
     summary: "List the limits that the workers of a namespace have declared, with their current values.",
-    parameters: ["definedIn", "takes", ...read],
+    parameters: ["definedIn", "takes", "use", ...read],
     responses: { 200: "DeclaredLimits" },
   },
   "PATCH /limit": {

@@ -9,7 +9,7 @@ import { holdersMax } from "../../select/limits/place.js";
 import { boundOf } from "../../select/limits/pool.js";
 import { currentNeed } from "../../select/limits/ticket.js";
 import { poolId, type Pool, type Ticket } from "../../select/limits/types.js";
-import type { Select, State } from "../../select/types.js";
+import type { Need, Select, State } from "../../select/types.js";
 import { existing } from "./partners.js";
 import type { Reader } from "./reader.js";
 
@@ -21,9 +21,13 @@ export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut 
   const need = currentNeed(ticket);
   const pool = reader.sees(need.limit) ? reader.get<Pool>(keys.pool(poolId(need))) : undefined;
   if (pool === undefined) return wait;
-  const { limit } = reader.state(need.limit) ?? {};
+  const Limit = useOfPool(need, pool, reader.state(need.limit)?.limit);
+  return { ...wait, Of: pool.waiting, Limit, Partners: existing(reader, [...new Set(pool.holders)], "holder") };
+}
+
+export function useOfPool(need: Pick<Need, "limit" | "key">, pool: Pool, limit: State["limit"]): LimitUseOut {
   const { count, periodMs } = boundOf({ id: poolId(need), limit, fallback: pool.fallback });
-  const Limit: LimitUseOut = present({
+  return present({
     ID: need.limit,
     Key: need.key,
     Count: count,
@@ -31,7 +35,6 @@ export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut 
     InUse: pool.used,
     RestsUntil: pool.restsUntilMs > 0 ? Math.ceil(pool.restsUntilMs) : undefined,
   });
-  return { ...wait, Of: pool.waiting, Limit, Partners: existing(reader, [...new Set(pool.holders)], "holder") };
 }
 
 /** Whether only the end of one of its partners lets this take pass. */

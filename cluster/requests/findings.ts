@@ -16,6 +16,7 @@ import { isEnded } from "../../select/states/draft.js";
 import { unreadLabel } from "../../select/rows.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
+import { limitsWithQueues, stoppedOf } from "./limit-use.js";
 import { examinedMax, type Pacer } from "./pacer.js";
 import { countTypes, search, searchChans, type Readable } from "./search.js";
 import { findStuck } from "./stuck.js";
@@ -35,10 +36,12 @@ const lists = [
   "unread",
   "returned",
   "stalled",
+  "stopped",
 ] as const;
 /** The lists, the most urgent first. `types` lists the types with runs that wait for a worker. */
 const byUrgency = [
   "types",
+  "stopped",
   "owed",
   "unread",
   "paused",
@@ -152,6 +155,14 @@ export class Findings {
         return pacer.page<Chan>(
           (visit) => searchChans(this.#store, list, range, visit),
           async (chan) => this.#add(await pacer.run(findInChan(reader, chan, survey))),
+        );
+      case "stopped":
+        return pacer.page<string>(
+          async (visit) => {
+            const ids = await limitsWithQueues(this.#store, range);
+            return ids.find((id) => visit(id, id)) ?? ids[range.limit - 1];
+          },
+          async (id) => this.#add(await stoppedOf(this.#store, reader, id)),
         );
       case "types":
         return this.#types(cursor);

@@ -30,10 +30,11 @@ import { Census } from "./census.js";
 import { Findings } from "./findings.js";
 import { unpacked } from "./journal-packing.js";
 import { limitNames } from "./limit-names.js";
+import { listDefaults, useOf } from "./limit-use.js";
 import { examinedMax, Pacer } from "./pacer.js";
 import { Roster } from "./roster.js";
 import { scan } from "./scan.js";
-import { search, type Readable } from "./search.js";
+import { listNamespaces, search, type Readable } from "./search.js";
 import { findStuck } from "./stuck.js";
 
 /** The most questions that are served at the same time. */
@@ -129,6 +130,12 @@ export class Inspector {
         return this.#timers(question);
       case "limits":
         return this.#limits(reader, question);
+      case "use":
+        return useOf(this.#store, reader, question);
+      case "defaults":
+        return listDefaults(this.#store, reader, { ...question, prefix: name });
+      case "namespaces":
+        return listNamespaces(this.#store, name);
       case "workers":
         return this.#roster.workers({ reader, prefix: name, nowMs: this.#nowMs() });
       case "queues":

@@ -15,7 +15,8 @@ import {
   writeChanges,
   type Summary,
 } from "../../select/rows.js";
-import { owedLabel, scopesOf } from "../../protocol/frozen/names.js";
+import { namespaceOf, owedLabel, scopesOf } from "../../protocol/frozen/names.js";
+import type { NamespacesOut } from "../../protocol/inspection.js";
 import { statuses, type Chan, type State, type Status } from "../../select/types.js";
 import type { StateFilter, StateQuery, Tally } from "../node.js";
 import type { Rows, Store } from "../storage.js";
@@ -199,6 +200,26 @@ export function countAllTypes(
       });
     }
     return { types, cursor: found.length < limit ? undefined : scopes.at(-1) };
+  });
+}
+
+const namespacesMax = 1000;
+const namespaceReadsMax = 20;
+
+/** The namespaces that have counts below the prefix. Each read continues behind the namespace in which the last has ended. */
+export function listNamespaces(store: Readable, prefix: string): Promise<NamespacesOut> {
+  return withRows(store, async (rows) => {
+    const names = new Set<string>();
+    const range = { ...rangeOf(rowKeys.counts, { prefix, limit: typeRowsMax }, undefined), limit: typeRowsMax };
+    let isComplete = false;
+    for (let reads = 0; !isComplete && reads < namespaceReadsMax && names.size <= namespacesMax; reads++) {
+      const found = await rows.keys(range);
+      const spaces = found.map((key) => namespaceOf(key.slice(rowKeys.counts.length)));
+      for (const space of spaces) if (space !== "") names.add(space.slice(0, -1));
+      range.gte = spaces.at(-1) ? successor(rowKeys.counts + spaces.at(-1)) : `${found.at(-1)}\0`;
+      isComplete = found.length < range.limit;
+    }
+    return { Namespaces: [...names].slice(0, namespacesMax), Complete: isComplete && names.size <= namespacesMax };
   });
 }
 

@@ -20,6 +20,10 @@ export const looksLikeRun = (id: string) => isWorkflowName(/^(.*?)\/./s.exec(spl
 /** Many responses have only the ID of a state. If that only looks like a run, the page of the run leads on to the state. */
 export const runOrStateUrl = (id: string) => (looksLikeRun(id) ? runUrl(id) : stateUrl(id));
 export const channelUrl = (chan: string) => `#/channel/${encodeURIComponent(chan)}`;
+export const limitUrl = (id: string, key?: string) =>
+  `#/limit/${encodeURIComponent(id)}${key === undefined ? "" : `?${new URLSearchParams({ key })}`}`;
+/** @param name with its namespace, such as `shop:nightly` */
+export const scheduleUrl = (name: string) => `#/schedule/${encodeURIComponent(name)}`;
 export const runsUrl = (query: Record<string, string>) => `#/runs?${new URLSearchParams(query)}`;
 export const searchUrl = (view: string, text: string) => `#/${view}?q=${encodeURIComponent(text)}`;
 

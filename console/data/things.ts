@@ -11,7 +11,7 @@ export function thingsOf(findings: readonly FindingOut[]): FindingOut[] {
 }
 
 function causeOf({ Kind, Problem, Members: [id = ""], Chan, Error = "" }: FindingOut, at: number): string | number {
-  if (Kind === "circle" || Kind === "full" || Kind === "returned") return at;
+  if (Kind === "circle" || Kind === "full" || Kind === "returned" || Kind === "stopped") return at;
   // The channels of one kind differ only in their numbers.
   if (Chan !== undefined) return Kind + Chan.replace(/[\da-f]*\d[\da-f]*/g, "");
   // Errors have one cause only if they are equal, apart from the ID of their run and the count of attempts.

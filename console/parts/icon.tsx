@@ -20,6 +20,8 @@ const paths = {
   problem: "M8 2 14.6 13.5H1.4ZM8 6.5v3M8 11.6v.1",
   runs: "M2 3.5h5M5.5 8H11M9.5 12.5H14",
   workers: "M2.5 2.5h11v4.3h-11zM2.5 9.2h11v4.3h-11zM5 4.7h.1M5 11.4h.1",
+  limits: "M2 3h12L9.6 8.4V13l-3.2-1.4V8.4Z",
+  schedules: "M2.5 3.8h11v9.7h-11zM2.5 7h11M5.5 2v3M10.5 2v3",
   closed: "m6 4 4 4-4 4",
   open: "m4 6 4 4 4-4",
   circle: "M13.3 6.6A5.5 5.5 0 0 0 3.2 5.3M2.7 9.4a5.5 5.5 0 0 0 10.1 1.3M3 2.4v3h3M13 13.6v-3h-3",

@@ -46,6 +46,7 @@ export function brief(finding: FindingOut) {
     undelivered: "Undelivered",
     unread: "Unread value",
     returned: "Returned value",
+    stopped: "Limit at 0",
   };
   return (
     <span class="flag bad">

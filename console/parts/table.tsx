@@ -25,7 +25,8 @@ const headings = (columns: object) => (
     </tr>
   </thead>
 );
-const cells = <T,>(columns: Columns<T>, item: T) => Object.values(columns).map((show) => <td>{show(item)}</td>);
+const cells = <T,>(columns: Columns<T>, item: T) =>
+  Object.entries(columns).map(([name, show]) => <td data-label={name}>{show(item)}</td>);
 
 export function Table<T>(props: { columns: Columns<T>; items: readonly T[] | undefined; empty?: string }) {
   const rows = props.items?.map((item) => <tr>{cells(props.columns, item)}</tr>);

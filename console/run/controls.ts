@@ -30,7 +30,7 @@ export type Control = { readonly text: string } & (
   | { readonly kind: "repair"; readonly repair: RepairAdvice; readonly preface: string }
   | { readonly kind: "open"; readonly id: string }
   | { readonly kind: "retrying"; readonly type: string }
-  | { readonly kind: "workers" }
+  | { readonly kind: "workers" | "limits" }
 );
 
 export function controlsOf(actions: readonly Action[], page: Page): Control[] {
@@ -61,7 +61,7 @@ function controlOf(action: Action, page: Page): Control | undefined {
       return { kind: "workers", text: "See the workers" };
     case "listLimits":
     case "setLimit":
-      return { kind: "workers", text: "See the limits" };
+      return { kind: "limits", text: "See the limits" };
     case "ask": {
       const { id, name } = action;
       return maySignal(id) ? { kind: "ask", id, name, text: `Ask ${name}…` } : undefined;

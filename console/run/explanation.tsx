@@ -135,7 +135,8 @@ function drawn(control: Control, run: RunOut | undefined): ComponentChild {
     case "retrying":
       return <Link text={text} to={runsUrl({ type: control.type, status: "retrying" })} look="button" />;
     case "workers":
-      return <Link text={text} to="#/workers" look="button" />;
+    case "limits":
+      return <Link text={text} to={`#/${control.kind}`} look="button" />;
   }
 }
 

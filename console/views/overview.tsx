@@ -4,7 +4,7 @@ import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
 import { backupText } from "../../protocol/backup.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
-import { channelUrl, looksLikeRun, runOrStateUrl, runsUrl } from "../data/route.js";
+import { channelUrl, limitUrl, looksLikeRun, runOrStateUrl, runsUrl } from "../data/route.js";
 import { mayWrite, rights, scopes } from "../data/session.js";
 import { readCounts, readRunCounts, runFilters, useSummary } from "../data/summary.js";
 import { Bars } from "../parts/bars.js";
@@ -190,6 +190,8 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
       return { text: `${workflows("is", "are")} paused.`, line: some };
     case "retrying":
       return { text: `${workflows("is", "are")} retrying.`, line: some };
+    case "stopped":
+      return { text: "Runs wait at a stopped limit.", line: some, url: limitUrl(Chan) };
     case "held":
       return { text: "Runs are held.", line: some };
     case "no_worker":

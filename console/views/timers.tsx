@@ -1,22 +1,21 @@
-/** What fires next: timers and schedules. */
-import type { StateOut } from "../../protocol/responses.js";
+/** What fires next. */
+import { useEffect, useState } from "preact/hooks";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
-import type { Timetable } from "../../sdk/schedules.js";
 import type { TimerOut } from "../../protocol/inspection.js";
-import { excerpt } from "../data/json.js";
-import { pace, readList, startAt, useLive } from "../data/live.js";
-import { mayWrite, scopes } from "../data/session.js";
+import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
+import { runPath } from "../../protocol/paths.js";
+import type { RunOut } from "../../protocol/runs.js";
+import { pace, readList, useLive } from "../data/live.js";
+import { scheduleUrl } from "../data/route.js";
+import { readOnce } from "../data/session.js";
 import { Bars } from "../parts/bars.js";
 import { StateLink } from "../parts/names.js";
-import { Button, Head, Link, Section } from "../parts/page.js";
-import { changeSchedule } from "../parts/schedule-actions.js";
+import { Head, Link, Section } from "../parts/page.js";
 import { List, type Columns } from "../parts/table.js";
 import { Countdown, hourMs, moment, number } from "../parts/time.js";
 
 const timers = { path: "/timers", member: "Timers" };
 const chartedMax = 500;
-const schedulePrefix = prefixOf(scheduleName);
 const reasons = {
   time: "select",
   notBefore: "a late case of",
@@ -24,11 +23,23 @@ const reasons = {
   delay: "its next attempt",
 };
 
-/** The timer of a schedule belongs to a message, whose key begins with the name of the schedule. */
+/** The timer of a schedule is in a message with a random key, whose parent is the schedule. */
+function ScheduleOf({ id }: { id: string }) {
+  const [parent, setParent] = useState<string>();
+  useEffect(() => {
+    readOnce<RunOut>(runPath(id), { values: "none" }).then(
+      ({ Parent }) => setParent(Parent),
+      () => undefined,
+    );
+  }, []);
+  if (parent === undefined) return <Link text="a schedule" to="#/schedules" look="name" />;
+  const name = namespaceOf(id) + splitId(parent).id.slice(prefixOf(scheduleName).length);
+  return <Link text={`schedule ${name}`} to={scheduleUrl(name)} look="name" />;
+}
+
 function timerName({ ID }: TimerOut) {
-  const [type, key = ""] = splitId(ID).id.split("/");
-  if (type !== messageName(scheduleName)) return <StateLink id={ID} />;
-  return <Link text={`schedule ${key.replace(/%2[5F]/g, decodeURIComponent)}`} to="#/timers" look="name" />;
+  const isOfSchedule = splitId(ID).id.startsWith(prefixOf(messageName(scheduleName)));
+  return isOfSchedule ? <ScheduleOf key={ID} id={ID} /> : <StateLink id={ID} />;
 }
 
 export const timerColumns = {
@@ -43,46 +54,9 @@ export function useTimers(limit: number) {
   return { next: data?.items.toSorted((a, b) => a.At - b.At).slice(0, limit), hasMore: !!data?.rest.length };
 }
 
-function leftOut(how: string, count: unknown, last: unknown) {
-  const at = typeof last === "string" ? Date.parse(last) : NaN;
-  if (typeof count !== "number" || !at) return null;
-  return <span class="flag" title={`last at ${new Date(at).toLocaleString()}`}>{`${number(count)} ${how}`}</span>;
-}
-
-const scheduleColumns: Columns<StateOut> = {
-  Schedule: ({ ID }) => <StateLink id={ID} />,
-  Starts: ({ Vars: { process: workflow, times, skippedRuns, lastSkipped, missedRuns, lastMissed } = {} }) => {
-    if (times === undefined) return "nothing: it was removed";
-    const { cron, every, timeZone = "UTC" } = (times ?? {}) as Timetable;
-    const when = cron ? `at ${excerpt(cron)} in ${excerpt(timeZone)}` : `every ${excerpt(every)}`;
-    const plan = `${excerpt(workflow)} ${when}`.replaceAll('"', "");
-    return [plan, leftOut("skipped", skippedRuns, lastSkipped), leftOut("missed", missedRuns, lastMissed)];
-  },
-  In: ({ Vars: { next, paused } = {} }) => {
-    if (typeof next === "string" && Date.parse(next)) return <Countdown at={Date.parse(next)} />;
-    return paused ? "paused" : "never";
-  },
-  Actions: ({ ID, Vars: { paused, times } = {} }) => {
-    if (times === undefined) return null;
-    const button = (text: string, verb: "trigger" | "pause" | "resume") => {
-      const run = () => changeSchedule(ID, verb, (times as Timetable | null)?.overlap);
-      return <Button text={text} look="quiet" run={run} />;
-    };
-    return (
-      mayWrite(ID) && [button("Run now", "trigger"), paused ? button("Resume", "resume") : button("Pause", "pause")]
-    );
-  },
-};
-
 export function Timers() {
   const { next, hasMore } = useTimers(chartedMax);
   const first = next?.[0] && ["The next timer fires in ", <Countdown at={next[0].At} />];
-  const namespaces = new Set(scopes().map(namespaceOf));
-  const plans = {
-    path: "/state",
-    member: "States",
-    from: [...namespaces].flatMap((one) => startAt(one + schedulePrefix)),
-  };
   return (
     <>
       <Head title={first ?? "Timers"} text="Time cases, ends of leases, and next attempts." />
@@ -91,9 +65,6 @@ export function Timers() {
         more={hasMore ? `only the next ${number(next?.length ?? 0)} timers` : "the next 24 hours"}
       >
         <Bars points={next?.map(({ At }) => [At, 1]) ?? []} from={Date.now()} stepMs={hourMs} steps={24} />
-      </Section>
-      <Section title="Schedules">
-        <List columns={scheduleColumns} source={plans} keyOf={({ ID }) => ID} empty="No schedule is set." />
       </Section>
       <Section title="In order">
         <List<TimerOut> columns={timerColumns} source={timers} keyOf={JSON.stringify} empty="No timer is set." />

@@ -3,10 +3,11 @@
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
 import type { BoundOut, LimitTraitOut } from "../../protocol/responses.js";
-import { boundText, type Bound, type LimitKind } from "../../protocol/frozen/limits.js";
+import type { Bound, LimitKind } from "../../protocol/frozen/limits.js";
 import type { TakeLimitsOut } from "../../protocol/inspection.js";
 import { parseBound, type LimitOut } from "../../protocol/limits.js";
 import { pageMax } from "../../protocol/paths.js";
+import { boundOutText } from "../views/limits.js";
 import type { LimitChange } from "./limits.js";
 import type { StateApi } from "./service.js";
 import { looksMax, ignoring } from "./states.js";
@@ -24,17 +25,13 @@ export async function listTakeLimits(service: StateApi, space: string): Promise<
 }
 
 function limitOut(Name: string, limit: LimitTraitOut): LimitOut {
-  const Keys = Object.entries(limit.Keys ?? {}).map(([Key, own]) => ({ Key, Value: textOf(own) }));
-  const Value = textOf(limit);
+  const Keys = Object.entries(limit.Keys ?? {}).map(([Key, own]) => ({ Key, Value: boundOutText(own) }));
+  const Value = boundOutText(limit);
   return { Name, Kind: kindOf(limit), Keyed: false, Value, Declared: Value, Keys, OfTakes: true };
 }
 
 function kindOf({ Period }: BoundOut): LimitKind {
   return Period === undefined ? "concurrency" : "rate";
-}
-
-function textOf({ Count, Period }: BoundOut): string {
-  return boundText({ count: Count, ...(Period !== undefined && { periodMs: Math.round(Period * 1000) }) });
 }
 
 /** @returns undefined if there is no such limit. @throws `bad_request`, `too_many`, `busy` */

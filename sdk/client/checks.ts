@@ -214,7 +214,7 @@ const callChecks: Checks = {
   countRuns: { at: 0, kinds: runCount },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
   listQueues: { at: 0, kinds: { prefix: anyText, types: listOf("texts", text), ...read } },
-  listLimits: { at: 0, kinds: { takes: flag, ...read } },
+  listLimits: { at: 0, kinds: { takes: flag, use: flag, ...read } },
   listDefinitions: { at: 0, kinds: read },
   removeDefinition: { at: 2, kinds: call },
   setLimit: { at: 2, kinds: call, first: limitOf },

@@ -36,9 +36,11 @@ export function limitCalls(access: Access) {
       options: ReadOptions & {
         /** Also lists the limits that programs have created for their takes. */
         readonly takes?: boolean | undefined;
+        /** Adds `Use` to each limit: its permits in use, and how many wait. Also lists the limits of steps that are in use. */
+        readonly use?: boolean | undefined;
       } = {},
     ): Promise<LimitOut[]> {
-      const query = { namespace, takes: options.takes ? true : undefined };
+      const query = { namespace, takes: options.takes ? true : undefined, use: options.use ? true : undefined };
       return [...(await requester.call<LimitsOut>("GET", "/limit", options, { query })).Limits];
     },
 

@@ -86,6 +86,8 @@ const findings: Readonly<Record<FindingOut["Kind"], string>> = {
     "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
   given_back:
     "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
+  stopped:
+    "A limit is set to 0, for all keys or for some, and runs or steps wait at it. `Chan` is the ID of the limit, which the prefix must cover, and `Members` are the first that wait. `slct limit set` or `slct limit reset` lets them pass.",
   retrying: "A step has been failing for `older`, or is at its tenth attempt or a later one.",
   stalled: "A run has [this problem](#problems-of-runs).",
   stuck: "A run has had [this problem](#problems-of-runs) for `older`, and is no `circle` or `orphan`.",

@@ -4,6 +4,7 @@
 import { Option, type Command } from "@commander-js/extra-typings";
 import type { LimitKind } from "../../../protocol/frozen/limits.js";
 import { limitKinds, type LimitOut } from "../../../protocol/limits.js";
+import { limitRows, limitTexts, type LimitRow } from "../../../runs/views/limits.js";
 import type { LimitValues } from "../../../sdk/client/limits.js";
 import { key } from "../arguments.js";
 import { UsageError } from "../errors.js";
@@ -27,7 +28,7 @@ export function addLimits(program: Command): void {
       );
   limit
     .command("ls")
-    .description("list the limits of workflows, activities and takes, with their values")
+    .description("list the limits of workflows, activities and takes, with their values and how many wait")
     .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, { watch }) => show(shell, watch, () => readLimits(shell))));
   changing("set <name> [value]", "change a limit at once, even for runs that wait")
@@ -91,7 +92,7 @@ async function change(shell: Shell, name: string, values: LimitValues): Promise<
 }
 
 async function readLimits(shell: Shell): Promise<string> {
-  const limits = await shell.client.listLimits({ signal: shell.signal, takes: true });
+  const limits = await shell.client.listLimits({ signal: shell.signal, takes: true, use: true });
   const text = limitsText(
     shell,
     limits.toSorted((a, b) => a.Name.localeCompare(b.Name, "en")),
@@ -102,18 +103,16 @@ async function readLimits(shell: Shell): Promise<string> {
 function limitsText({ out }: Shell, limits: readonly LimitOut[]): string {
   if (out.format === "json") return out.list(limits, {}, ({ Name }) => Name);
   if (out.format === "name") return out.list([...new Set(limits.map(({ Name }) => Name))], {}, String);
-  const rows = limits.flatMap((limit) => [limit, ...limit.Keys.map((own) => ({ ...limit, ...own }))]);
-  return out.list(rows, columns, ({ Name }) => Name);
+  const isUsed = limits.some(({ Use }) => Use !== undefined && Use.InUse + Use.Waiting > 0);
+  return out.list(limitRows(limits), { ...columns, ...(isUsed && useColumns) }, ({ Name }) => Name);
 }
 
-const columns: Columns<LimitOut & { readonly Key?: string }> = {
+const columns: Columns<LimitRow> = {
   NAME: ({ Name }) => Name,
   KIND: ({ Kind }) => Kind,
-  FOR: ({ Keyed, Key, OfTakes }) => {
-    if (Key !== undefined) return `key ${Key}`;
-    if (OfTakes) return "takes";
-    return Keyed ? "each key" : "all";
-  },
+  FOR: (row) => limitTexts.for(row),
   VALUE: ({ Value }) => Value,
-  DECLARED: ({ Declared, OfTakes }) => (OfTakes ? "" : Declared),
+  DECLARED: limitTexts.declared,
 };
+
+const useColumns: Columns<LimitRow> = { "IN USE": limitTexts.inUse, WAITING: limitTexts.waiting };

@@ -10,6 +10,7 @@ import { noteOf } from "../errors.js";
 import { confirm } from "../input.js";
 import type { Columns } from "../output.js";
 import { skippedText } from "../../../runs/views/change-text.js";
+import { scheduleTexts } from "../../../runs/views/schedules.js";
 import { act, show, type Shell } from "../shell.js";
 import { aligned } from "../text.js";
 
@@ -102,8 +103,7 @@ const nameOf = ({ name }: ScheduleView): string => name;
 const columns = {
   NAME: nameOf,
   WORKFLOW: ({ process: workflow }) => workflow,
-  WHEN: ({ cron, timeZone, every }) =>
-    cron === undefined ? `every ${every}${typeof every === "number" ? "ms" : ""}` : `${cron} (${timeZone || "UTC"})`,
+  WHEN: scheduleTexts.when,
   NEXT: ({ paused, next = "never" }) => (paused ? "paused" : next),
   "LAST RUN": ({ last = "" }) => last,
 } satisfies Columns<ScheduleView>;
@@ -115,14 +115,12 @@ async function readList(shell: Shell): Promise<string> {
 async function readOne(shell: Shell, name: string): Promise<string> {
   const view = await find(shell, name);
   if (shell.out.format !== "table") return shell.out.list([view], columns, nameOf);
-  const { overlap = "skip", missed = "one", labels = {} } = view;
-  const pairs = Object.entries(labels).map((pair) => pair.join("="));
   const fields = {
     Schedule: name,
     Workflow: view.process,
     When: columns.WHEN(view),
-    Options: `overlap: ${overlap}, missed: ${missed}`,
-    Labels: pairs.join(", "),
+    Options: scheduleTexts.options(view),
+    Labels: scheduleTexts.labels(view),
     Next: columns.NEXT(view),
     "Last run": view.last,
     Skipped: view.skippedRuns && `${view.skippedRuns}, last at ${view.lastSkipped}`,

@@ -108,7 +108,8 @@ const findings: View<out.FindingOut> = {
     RUNS: ({ Kind, Members }) =>
       // All runs that lack the same worker have the same explanation, so one of them is enough.
       Kind.startsWith("no_") && Members.length > 1 ? `${Members[0]} and others` : Members.join(", "),
-    ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error?.split("\n")[0] ?? Links.map((one) => one.Chan).join(", "),
+    ABOUT: ({ Kind, Chan, Error, Links = [] }) =>
+      (Kind === "stopped" ? Error : Chan) ?? Error?.split("\n")[0] ?? Links.map((one) => one.Chan).join(", "),
   },
 };
 

@@ -2,11 +2,14 @@
  * The shop of `slct dev --demo`: its workflows, and one run for each kind of trouble that the console can explain.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { ruleId } from "../../../protocol/frozen/limits.js";
 import type { Client } from "../../../sdk/client.js";
+import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, implement, otherwise, typed, worker, workflow, type Workflow } from "../../../sdk/sdk.js";
 
 type Card = "good" | "slow bank" | "bank down" | "declined";
 type Order = { customer: string; total: number; card: Card };
+type OrderVars = { city: string; total: number; reserved: string; receipt: string };
 type Export = { customer: string; n: number };
 
 const backlog = 7;
@@ -44,9 +47,11 @@ const delivery = workflow("delivery", { version: 1 }, async (p, parcel: string) 
 
 const order = workflow(
   "order",
-  { version: 3, signals: { approve: typed<boolean>() }, vars: typed<{ reserved: string; receipt: string }>() },
+  { version: 3, signals: { approve: typed<boolean>() }, vars: typed<OrderVars>() },
   async (p, input: Order) => {
     const { key } = p.info;
+    p.vars.city = input.customer === "initech" ? "Paris" : "Berlin";
+    p.vars.total = input.total;
     const [shelf] = await Promise.all([
       p.step("reserve stock", () => ask(180, "shelf 4")),
       p.step("check for fraud", () => ask(340, { risk: 0.02 })),
@@ -90,6 +95,12 @@ const exporting: Workflow<Export, string> = workflow(
   },
 );
 
+/** A schedule starts it every minute, and each run takes longer. So one run is queued, and later ones are skipped. */
+const stocktake = workflow("stocktake", { version: 1 }, async (p) => {
+  await p.sleep("90s");
+  return p.step("count the shelves", () => ask(120, 412));
+});
+
 const report = (version: number) => workflow("report", { version }, (p) => p.step("sum up", () => ask(90, "report")));
 
 /** A release has changed the first step, and has kept the version. */
@@ -116,6 +127,11 @@ const audit = waitingFor("audit", "ledger");
 
 /** The order that waits for its approval. */
 export const largeOrder = "order/1042";
+export const demoSchedule = "shelves";
+/** The limit at which exports wait. */
+export const demoLimit = ruleId({ kind: "concurrency", name: exporting.name, isShared: false, isKeyed: true });
+/** A query that finds some of the orders. */
+export const demoQuery = 'vars.city == "Berlin" && vars.total > 50';
 
 /** Starts the workers and the runs. @returns a function that stops the workers */
 export async function openShop(client: Client): Promise<() => Promise<unknown>> {
@@ -127,6 +143,7 @@ export async function openShop(client: Client): Promise<() => Promise<unknown>> 
     lastRelease,
     worker({ ...common, name: "shop-1", workflows }),
     worker({ ...common, name: "warehouse-1", activities: [packing] }),
+    worker({ ...common, name: "office-1", workflows: [stocktake, ...scheduler.workflows] }),
   ];
   const close = () => Promise.all(workers.map((one) => one.stop()));
   try {
@@ -159,4 +176,6 @@ async function startRuns(client: Client): Promise<void> {
   await client.start(ledger, null, { id: "december" });
   await client.start(audit, null, { id: "december" });
   await client.start(shop, null, { id: "demo" });
+  await schedules(client).set(demoSchedule, stocktake, null, { every: "1m", overlap: "queue" });
+  await schedules(client).trigger(demoSchedule);
 }

@@ -77,6 +77,8 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /findings": ["/findings?prefix=NAME", readers],
   "GET /waits": ["/waits?prefix=NAME", readers],
   "GET /limits": ["/limits?prefix=NAME", readers],
+  "GET /namespaces": ["/namespaces?prefix=NAME", readers],
+  "GET /state/:id/use": ["/state/NAME/use", readers],
   "GET /timers": ["/timers?prefix=NAME", readers],
   "GET /workers": ["/workers?prefix=NAME", readers],
   "GET /queues": ["/queues?prefix=NAME", readers],

@@ -115,6 +115,14 @@ test.runIf(needs("bash"))("--demo opens the order that waits, and its lines fini
   await waitFor("the browser", () => existsSync(opened));
   expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console?older=0#/run/order%2F1042\n`);
   await prints(slct("run", "why", "order/1042", "--watch"), "approve");
-  expect((await runAll(dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [], dir, env))[2]).toContain("parcel 1042");
+  const [, , result, query, schedule, limits] = await runAll(
+    dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [],
+    dir,
+    env,
+  );
+  expect(result).toContain("parcel 1042");
+  expect(query?.match(/order\/104\d/g)?.sort()).toEqual(["order/1042", "order/1043"]);
+  expect(schedule).toContain("stocktake/shelves-");
+  expect(limits).toMatch(/export +concurrency +each key +2 +2 +2 +5\n/);
   expect(await interrupt(dev)).toBe(0);
 });

@@ -110,7 +110,7 @@ describe.runIf(needs("chromium"))("the changes of the console", () => {
       effects: () => resetsOf("again/1"),
     },
     "Run now": {
-      view: "timers",
+      view: "schedules",
       prepare: () => setSchedule("lost", "allow"),
       first: (page) => runNow(page, "lost").click(),
       confirm: "Run",
@@ -148,7 +148,7 @@ describe.runIf(needs("chromium"))("the changes of the console", () => {
     expect(await valuesIn("twice")).toBe(1);
 
     await setSchedule("double", "allow");
-    await go(page, "timers");
+    await go(page, "schedules");
     await runNow(page, "double").dblclick({ delay: 60 });
     await see(page, "double has started");
     expect(await countOf("double/")).toBe(1);
@@ -277,7 +277,7 @@ describe.runIf(needs("chromium"))("the changes of the console", () => {
   test("says that a schedule has skipped the run", async () => {
     await setSchedule("single", "skip");
     await schedules(client()).trigger("single");
-    const page = await visit("timers");
+    const page = await visit("schedules");
     await runNow(page, "single").click();
     await see(page, "single has skipped this run, because an earlier one has not ended");
   });

@@ -84,8 +84,8 @@ describe.runIf(needs("chromium"))("the console", () => {
     const report = workflow("report", { version: 1 }, (p) => p.sleep(0));
     work([report, ...scheduler.workflows]);
     await schedules(client()).set("yearly", report, null, { cron: "0 2 1 7 *" });
-    const page = await visit("timers");
-    await see(page, "report at 0 2 1 7 * in UTC", "Schedules");
+    const page = await visit("schedules");
+    await see(page, "report, 0 2 1 7 * (UTC)", "Schedules");
     await press(page, "Run now");
     await press(page, "Pause");
     await see(page, "paused", "Schedules");
@@ -176,6 +176,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await api.putState("broken", { Failed: true, Data: { result: { error: { message: markup("error") } } } });
     await api.putState(`slct.schedule/${markup("plan")}`, {
       Vars: { process: markup("process"), times: { cron: markup("cron") } },
+      Selects: [{ ID: "open" }],
     });
     const fields = {
       [`state/${id}`]: "id chan data dataName vars varsName label select sent worker details reason",
@@ -183,7 +184,10 @@ describe.runIf(needs("chromium"))("the console", () => {
       [`state/${markup("unknown")}`]: "unknown",
       [`playground?cases=${markup("case")}`]: "case",
       "states?q=<img": "id chan reason",
-      ...{ overview: "error chan", channels: "chan", graph: "sender chan", timers: "id select plan process cron" },
+      ...{ overview: "error chan", channels: "chan", graph: "sender chan", timers: "id select" },
+      schedules: "plan process cron",
+      [`schedule/${markup("plan")}`]: "plan process cron",
+      [`limit/${markup("limit")}`]: "limit",
     };
     const page = await visit("overview");
     await page.getByLabel("Find").fill(id);

@@ -293,7 +293,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     const page = await visit("run/export/7");
     await see(page, /concurrency limit export, key acme: 2 of 2 in use; place \d of 5/, "Situation");
     await page.getByRole("link", { name: "See the limits" }).click();
-    await see(page, "export concurrency each key 2 2", "Limits");
+    await see(page, "export concurrency each key 2 2 2 5", "Limits");
   });
 
   test("shows markup in every field of a run as text", async () => {

@@ -183,6 +183,8 @@ test("every route of the running service is covered", async () => {
       ...["ask", "reset", "settle", "resume"].map((action) => `POST /run/{id}/${action}`),
       "POST /run/tell",
       "GET /limits",
+      // The console shows these.
+      ...["GET /state/{id}/use", "GET /namespaces"],
       // Only the console asks this.
       "GET /cluster/health",
       ...forOthers,
