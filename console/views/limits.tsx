@@ -21,7 +21,7 @@ async function readLimits(get: Get, space: string) {
   const query = { namespace: space.slice(0, -1) || undefined, takes: true, use: true };
   const { Limits } = await get<LimitsOut>("/limit", query);
   if (Limits.some(({ Use }) => Use === undefined))
-    throw new Error("This node has an older release, which does not count the use of limits.");
+    throw new Error("This node does not count the use of limits. Open the console at another node.");
   return Limits.map((limit) => ({ id: limit.Use?.ID ?? "", limit })).filter(({ id }) => namespaceOf(id) === space);
 }
 
