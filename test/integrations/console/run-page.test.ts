@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { worker, workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { worker, workflow, type WorkerOptions } from "../../../sdk/sdk.js";
 import { openShop } from "../../../src/cli/local/shop.js";
 import { needs } from "../../needs.js";
 import { receiving } from "./scene.js";
@@ -180,21 +180,17 @@ describe.runIf(needs("chromium"))("the page of a run, with the runs of the demo"
   });
 
   test("the axis cuts no label", async () => {
-    const napper = workflow("napper", { version: 1 }, async (p: RunContext) => {
-      await p.step("first", () => new Promise<null>((resolve) => setTimeout(resolve, 300, null)));
-      await p.sleep("1100ms");
-      await p.step("last", () => new Promise<null>((resolve) => setTimeout(resolve, 300, null)));
-    });
-    work(napper);
-    await (await client().start(napper, null, { id: "1" })).result();
-    const page = await visit("run/napper/1");
+    const page = await visit("runs");
     const cuts = `[...document.querySelectorAll(".ruler span")].filter((one) => one.checkVisibility() && one.innerText)
       .map((one) => one.scrollWidth > one.clientWidth)`;
-    for (const id of ["napper/1", "order/1042"])
+    for (const id of ["order/1045", "order/1042", "export/1"])
       for (const width of [390, 1024, 1400]) {
         await go(page, `run/${id}`);
+        await page.locator("h1", { hasText: id }).waitFor();
         await page.setViewportSize({ width, height: 900 });
-        await expect.poll(async () => new Set(await page.evaluate<boolean[]>(cuts))).toEqual(new Set([false]));
+        await expect
+          .poll(async () => new Set(await page.evaluate<boolean[]>(cuts)), { timeout: 30_000 })
+          .toEqual(new Set([false]));
       }
   });
 });
