@@ -210,8 +210,8 @@ export interface StateQuery extends StateFilter {
   readonly limit: number;
   /** Leaves out the data of the states. */
   readonly omitsData?: boolean;
-  /** The page has `candidates` in place of `states`. */
-  readonly isForScan?: boolean;
+  /** The page has `candidates` in place of `states`. They are at least as fresh as when the scan began. */
+  readonly scan?: "begins" | "continues";
   /** The page also counts the states that pass the filter, whatever their status. */
   readonly counts?: boolean;
 }

@@ -60,7 +60,7 @@ export interface Search {
    * The rows reflect all entries that were applied before the call, and do not change until `use` ends.
    * @throws SlctError `overloaded`
    */
-  read<T>(use: (rows: Rows) => Promise<T>): Promise<T>;
+  read<T>(use: (rows: Rows) => Promise<T>, how?: { readonly mayLag?: boolean | undefined }): Promise<T>;
 }
 
 export interface Rows extends RowReader {

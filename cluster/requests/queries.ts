@@ -44,7 +44,7 @@ export function readingOf<T>(index: number, record: T | undefined): Reading<T> {
 
 /** @param nowMs the end of the hour whose minutes are counted */
 export async function listStates(store: Readable, query: StateQuery, nowMs = 0): Promise<StatePage> {
-  if (query.isForScan) return listCandidates(store, query);
+  if (query.scan) return listCandidates(store, query);
   const page = new Page<StateRecord>(query.limit);
   const cursor = await visitStates(store, query, (state) => {
     page.add(query.omitsData ? { state: withoutParts(state) } : withData(store, state));

@@ -91,14 +91,15 @@ export function search(
 
 /** The next states that the index names for a filter, without reading them. The caller checks the rest of the filter. */
 export function searchIds(store: Readable, query: StateQuery): Promise<{ hits: readonly Hit[]; cursor?: string }> {
-  return withRows(store, async (rows) => {
+  const read = async (rows: Rows) => {
     for await (const all of hitsOf(rows, query)) {
       const last = all[Math.min(query.limit, readMax) - 1];
       const hits = all.filter(({ id }) => id.startsWith(query.prefix));
       return { hits, ...(last && { cursor: withinPrefix(query, last.position) }) };
     }
     return { hits: [] };
-  });
+  };
+  return store.search?.read(read, { mayLag: query.scan === "continues" }) ?? withRows(store, read);
 }
 
 /** As {@link search}, for the channels of a list, in the order of their names. */

@@ -160,13 +160,14 @@ export class SearchIndex implements Search {
     return this.#locked("exclusive", () => this.#writeChanged());
   }
 
-  async read<T>(use: (rows: Rows) => Promise<T>): Promise<T> {
+  /** @param how with `mayLag`, the rows may lack the changes since the last search, which saves a synced write */
+  async read<T>(use: (rows: Rows) => Promise<T>, { mayLag }: Parameters<Search["read"]>[1] = {}): Promise<T> {
     if (this.#searches >= searchesMax) throw new SlctError("overloaded", `${searchesMax} searches run already`);
     this.#searches += 1;
     try {
       if (!this.isReady) await Promise.race([this.#built, pause(buildWaitMsMax, undefined, { ref: false })]);
       if (!this.isReady) throw new SlctError("overloaded", "this node is building its search index");
-      if (this.#changed.size + this.#chanRows.size > 0) await this.catchUp();
+      if (!mayLag && this.#changed.size + this.#chanRows.size > 0) await this.catchUp();
       return await this.#locked("shared", () => use(this.#rows));
     } finally {
       this.#searches -= 1;

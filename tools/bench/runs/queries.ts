@@ -1,9 +1,9 @@
 /** Fills a cluster with waiting runs. How long does a query over all of them take, and how long do commits wait meanwhile? */
 import { setTimeout as pause } from "node:timers/promises";
 import { ownChannels } from "../../../protocol/names.js";
+import type { SpawnBody } from "../../../protocol/requests.js";
 import type { Client } from "../../../sdk/client.js";
 import type { Found } from "../figures.js";
-import { fill } from "../load/fill.js";
 import { machineClock, openLoop, Samples } from "../load/loops.js";
 import { sum, summarize } from "../load/statistics.js";
 import { usageOf } from "../load/usage.js";
@@ -16,6 +16,8 @@ import { openSlct } from "../workflows/slct-engine.js";
 
 const cities = ["Berlin", "Hamburg", "Lisbon", "Osaka"];
 const type = delivery.name;
+/** The copies of a run in one log entry. */
+const copiesMax = 200;
 const commitsPerSecond = 100;
 const committers = 16;
 const measuredMsMax = 600_000;
@@ -46,7 +48,7 @@ async function listed(client: Client, where: string): Promise<number> {
 export async function queries(cluster: SlctCluster, options: BenchOptions, found: Found): Promise<void> {
   const engine = await openSlct(cluster);
   try {
-    await Promise.race([fillWithCopies(cluster, engine.client, options.count), engine.failed]);
+    await Promise.race([fillWithCopies(engine.client, options.count), engine.failed]);
     await pause(settleMs);
     for (const [name, ask] of Object.entries(questions).filter(([name]) => isChosen(name, options.only))) {
       const { runs, ...values } = await withCommits(cluster, name, () => ask(engine.client));
@@ -59,18 +61,19 @@ export async function queries(cluster: SlctCluster, options: BenchOptions, found
 }
 
 /** A worker brings one run to its wait. The others are copies of its state with other variables, which is much faster. */
-async function fillWithCopies(cluster: SlctCluster, client: Client, count: number): Promise<void> {
+async function fillWithCopies(client: Client, count: number): Promise<void> {
   const run = await client.start(delivery, { city: "Berlin", total: 0 }, { id: crypto.randomUUID() });
   await run.get({ until: "waiting", wait: "1 minute" });
   const { ID, Data, Selects, Vars } = await client.getState(run.id);
   const copy = (n: number) => {
     const vars = { ...Vars, city: cities[n % cities.length], total: n % 100 };
-    const state = { ID, Data, Selects, Vars: vars, Own: ownChannels(ID) };
-    return JSON.stringify(state).replaceAll(ID, `${type}/${crypto.randomUUID()}`);
+    const state = JSON.stringify({ ID, Data, Selects, Vars: vars, Own: ownChannels(ID) });
+    return JSON.parse(state.replaceAll(ID, `${type}/${crypto.randomUUID()}`)) as SpawnBody;
   };
-  const body = (from: number, to: number) =>
-    `{"Spawn":[${Array.from({ length: to - from }, (_, n) => copy(from + n)).join()}]}`;
-  await fill(cluster, { from: 1, to: count, body });
+  for (let from = 1; from < count; from += copiesMax) {
+    const Spawn = Array.from({ length: Math.min(copiesMax, count - from) }, (_, n) => copy(from + n));
+    await client.putState(`loader-${from}`, { Spawn });
+  }
 }
 
 /** The latencies are those of the commits. */
