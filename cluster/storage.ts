@@ -57,7 +57,8 @@ export interface Search {
   /** False while it is built from the records. */
   readonly isReady: boolean;
   /**
-   * The rows reflect all entries that were applied before the call, and do not change until `use` ends.
+   * The rows reflect all entries that were applied before the call, and do not change until `use` ends. With `mayLag`,
+   * they may be as old as at the last call without it.
    * @throws SlctError `overloaded`
    */
   read<T>(use: (rows: Rows) => Promise<T>, how?: { readonly mayLag?: boolean | undefined }): Promise<T>;

@@ -188,8 +188,7 @@ export class Scan {
     const limit = this.#batchSize;
     const scan = limit === batchSizes.first ? ("begins" as const) : ("continues" as const);
     this.#batchSize = Math.min(batchSizes.max, 4 * limit);
-    if (id === undefined)
-      return node.states(present({ ...states, cursor: this.#progress.position, limit, scan }));
+    if (id === undefined) return node.states(present({ ...states, cursor: this.#progress.position, limit, scan }));
     const { record } = await node.state(id, local);
     return { candidates: [{ position: id, read: () => record?.state, dataOf: () => record?.data }] };
   }

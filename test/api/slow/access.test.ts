@@ -83,6 +83,8 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /workers": ["/workers?prefix=NAME", readers],
   "GET /queues": ["/queues?prefix=NAME", readers],
   "GET /run": ["/run?prefix=NAME", readers],
+  "GET /run/query": ["/run/query?prefix=NAME&where=true", readers],
+  "GET /run/count": ["/run/count?prefix=NAME", readers],
   "GET /run/:id": ["/run/NAME", readers],
   "GET /run/:id/stream/:name": ["/run/NAME/stream/words", readers],
   "GET /run/:id/result": ["/run/NAME/result", readers],
