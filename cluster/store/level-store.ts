@@ -112,14 +112,12 @@ export class LevelStore implements Store {
   }
 
   get(key: string): unknown {
-    if (this.#failure !== undefined) throw this.#failure;
-    const slot = this.#active.find(key) ?? this.#frozen?.find(key) ?? this.#clean.slots.get(key);
+    const slot = this.#inMemory(key);
     return slot === undefined ? this.#read(key) : slot.value;
   }
 
   peek(key: string): unknown {
-    if (this.#failure !== undefined) throw this.#failure;
-    const slot = this.#active.find(key) ?? this.#frozen?.find(key) ?? this.#clean.slots.get(key);
+    const slot = this.#inMemory(key);
     try {
       return (slot ?? this.#records.getSync(key))?.value;
     } catch (error) {
@@ -229,6 +227,11 @@ export class LevelStore implements Store {
   }
 
   // ------------------------------------------------------------------------------------------------------ reading
+
+  #inMemory(key: string) {
+    if (this.#failure !== undefined) throw this.#failure;
+    return this.#active.find(key) ?? this.#frozen?.find(key) ?? this.#clean.slots.get(key);
+  }
 
   #read(key: string): unknown {
     try {
