@@ -54,6 +54,8 @@ const byUrgency = [
   "waiting",
 ] as const satisfies readonly List[];
 type List = (typeof lists)[number];
+/** The lists that have their own part of a page. Stopped limits are few, and share the part of `types`. */
+const withPart: readonly List[] = lists.filter((list) => list !== "stopped");
 
 /** The position at the start of a list. It cannot be a name, because no name has a control character. */
 const atStart = "\u0001";
@@ -89,10 +91,10 @@ export class Findings {
     const written = cursor?.split("\0");
     const positions = new Map(lists.map((list, at) => [list, written ? (written[at] ?? "") : atStart]));
     for (const [at, list] of byUrgency.entries()) {
-      const later = byUrgency.slice(at + 1).filter((one) => positions.get(one)).length;
+      const later = byUrgency.slice(at + 1).filter((one) => positions.get(one) && withPart.includes(one)).length;
       const position = positions.get(list);
       // Each later list keeps its part of the page, so that many failures do not hide a deadlock.
-      this.#most = limit - Math.floor(limit / lists.length) * later;
+      this.#most = limit - Math.floor(limit / withPart.length) * later;
       if (!position || this.#found.length >= this.#most) continue;
       positions.set(list, (await this.#walk(list, position === atStart ? undefined : position)) ?? "");
     }
