@@ -37,7 +37,7 @@ describe.runIf(needs("chromium"))("the console, with values of channels", () => 
     "run/courier/ada": /recv vans unread.*Unread/,
     "run/courier/bob": /recv bikes returned/,
     "run/order/3": /nothing at shared channels until it is resumed/,
-    overview: /courier.ada has unread values.*1 value from vans/,
+    overview: /courier.ada has unread signals or values.*1 value from vans/,
   };
 
   test.each(screens)("shows the line, and each returned or listed value: %s", async (colorScheme, width) => {
