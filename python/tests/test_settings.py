@@ -16,6 +16,7 @@ from programs import PATIENCE, ROOT, running
 from slct._settings import read_settings
 
 SECRET = "slct_" + "s" * 40
+needs_workflows = pytest.mark.skipif(sys.version_info < (3, 11), reason="workflows need Python 3.11")
 
 
 def read(endpoints=None, namespace=None, token=None, verify=None, **env):
@@ -84,6 +85,7 @@ def test_a_worker_with_a_token_and_a_private_authority(guarded, caplog):
     assert guarded["token"] not in f"{caplog.text} {client} {run} {client._transport.settings}"
 
 
+@needs_workflows
 def test_workflow_code_reads_the_verified_sender(guarded):
     @slct.workflow(version=1)
     async def audit(_: None) -> list[str | None]:
@@ -135,9 +137,6 @@ def test_a_worker_with_a_wrong_token_ends(guarded):
     worker.activity("ocr", "scan")(lambda: None)
     with pytest.raises(slct.SlctError, match="unauthorized"):
         worker.run()
-
-
-needs_workflows = pytest.mark.skipif(sys.version_info < (3, 11), reason="workflows need Python 3.11")
 
 
 @needs_workflows
