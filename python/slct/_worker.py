@@ -33,7 +33,7 @@ from ._runner import Runner
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
 from ._transfers import Transfers
-from ._worker_heartbeat import SILENCE_MAX, send_heartbeats
+from ._worker_heartbeat import HEARTBEAT_EVERY, SILENCE_MAX, send_heartbeats
 from ._workflows.definitions import Batch, Debounce, Definitions, Limits, Schedule, Workflow
 from ._workflows.service import Service, Surroundings
 from ._workflows.step_runner import read_fakes
@@ -141,6 +141,7 @@ class Worker:
         self._grace = seconds(grace)
         self._lease = None if lease is None else seconds(lease)
         self._name = name
+        self._first_heartbeats: dict[str, Future[None]] = {}
         self._queues: dict[str, dict[str, Activity]] = {}
         self._limits: dict[tuple[str, str], ActivityLimits] = {}
         self._hooks = Hooks(interceptors)
@@ -285,7 +286,8 @@ class Worker:
         if self._is_stopped:
             return
         ended = threading.Event()
-        for one in {part.worker for part in parts} if self._lease is None else ():
+        self._first_heartbeats = {part.worker: Future() for part in parts if self._lease is None}
+        for one in self._first_heartbeats:
             heartbeats = functools.partial(self._send_heartbeats, one, ended, progress)
             threading.Thread(target=heartbeats, name="slct-heartbeat", daemon=True).start()
         try:
@@ -341,13 +343,17 @@ class Worker:
 
     def _send_heartbeats(self, name: str, ended: threading.Event, progress: Progress) -> None:
         with around(self._hooks.request):
-            send_heartbeats(self._client._transport, name, ended, lambda: progress.is_over_limit)
+            first = self._first_heartbeats[name]
+            send_heartbeats(self._client._transport, name, ended, lambda: progress.is_over_limit, first)
 
     async def _run_parts(self, parts: Sequence[Service]) -> None:
         """If the service refuses one part, the other one stops too."""
 
         async def run(part: Service) -> None:
             try:
+                # After a crash before the first heartbeat, the runs would wait for the end of their leases.
+                if first := self._first_heartbeats.get(part.worker):
+                    await asyncio.wait([asyncio.wrap_future(first)], timeout=HEARTBEAT_EVERY)
                 await part.run()
             finally:
                 for other in parts:

@@ -7,6 +7,7 @@ fewer turns than one in an event loop. And the node takes the end of this connec
 import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import Future
 
 import httpx
 
@@ -21,8 +22,13 @@ HEARTBEAT_MAX = 0.8
 SILENCE_MAX = 3.5
 
 
-def send_heartbeats(transport: Transport, worker: str, until: threading.Event, is_blocked: Callable[[], bool]) -> None:
-    """A worker that is blocked sends none, so that it loses its leases and does not look healthy."""
+def send_heartbeats(
+    transport: Transport, worker: str, until: threading.Event, is_blocked: Callable[[], bool], first: "Future[None]"
+) -> None:
+    """A worker that is blocked sends none, so that it loses its leases and does not look healthy.
+
+    `first` ends when the first heartbeat has been answered, or has failed at every node.
+    """
     nodes = Nodes(transport.nodes.in_order)
     timeout = {"timeout": httpx.Timeout(HEARTBEAT_MAX).as_dict()}
     with httpx.HTTPTransport(verify=transport.settings.tls) as connection:
@@ -37,6 +43,8 @@ def send_heartbeats(transport: Transport, worker: str, until: threading.Event, i
                 if _is_heard(connection, httpx.Request("POST", url, headers=headers, extensions=timeout)):
                     break
                 nodes.leave(endpoint)
+            if not first.done():
+                first.set_result(None)
             if until.wait(max(0, began + HEARTBEAT_EVERY - time.monotonic())):
                 return
 
