@@ -8,6 +8,7 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { readRuleId } from "../../protocol/frozen/limits.js";
 import { splitId, stepTakeEnding } from "../../protocol/frozen/names.js";
+import { present } from "../../protocol/frozen/present.js";
 import { openState, type Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
@@ -234,12 +235,8 @@ function grant(txn: Txn, ticket: Ticket): void {
   for (const at of ticket.needs.keys()) removeRow(txn, rowKey("claims", ticket, at));
   endTicket(txn, ticket);
   const { as = select.id, evict, isRevocable } = take;
-  const marks = {
-    seq: select.seq,
-    ...(evict && { evict }),
-    ...(isRevocable && { isRevocable }),
-    ...(isInCode(take) && select.id.endsWith(stepTakeEnding) && { isOfStep: true as const }),
-  };
+  const isOfStep = (isInCode(take) && select.id.endsWith(stepTakeEnding)) || undefined;
+  const marks = { seq: select.seq, ...present({ evict, isRevocable, isOfStep }) };
   for (const need of ticket.needs) addPlace(txn, draft, { as, ...shareOf(need), phase: "granted", ...marks });
   beginOffer(txn, draft, ticket, "open");
   resolveTake(txn, taker, Math.floor(txn.nowMs));
