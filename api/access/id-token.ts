@@ -91,5 +91,7 @@ function nameOf({ sub, email, email_verified: isVerified }: JWTPayload, { name }
   // Some issuers write this claim as a string.
   if (isVerified !== true && isVerified !== "true")
     throw unauthorized("The issuer has not verified your e-mail address. Verify it there, and sign in again.");
-  return email;
+  // Some issuers repeat the address as it was typed, and one person must not count as two approvers.
+  // Beyond ASCII, two different letters can have the same lower case.
+  return email.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 }

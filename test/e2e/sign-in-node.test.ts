@@ -66,6 +66,14 @@ test("a token that does not prove a name is refused with its reason", async () =
   expect(await ask(await issuer.idToken(accepted))).toMatchObject({ status: 200, Write: ["jobs"] });
 });
 
+test("an address is one name, however its issuer capitalizes it", async () => {
+  const { issuer, ask } = await startSite();
+  expect(await ask(await issuer.idToken({ email: "Ada@Shop.Example" }))).toMatchObject({ Name: "ada@shop.example" });
+  // The lower case of the Kelvin sign is k, but this is the address of somebody else.
+  const email = "\u212Aim@shop.example";
+  expect(await ask(await issuer.idToken({ email }))).toMatchObject({ Name: email });
+});
+
 test("other claims can give the name and the groups", async () => {
   const { issuer, use, ask } = await startSite();
   const token = await issuer.idToken({ sub: "ops", roles: ["finance"] });
