@@ -42,12 +42,16 @@ const isoTime = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:
 
 /** Unix milliseconds, or NaN. */
 export function timeIn(text: string): number {
-  return isoTime.test(text) ? Date.parse(text) : NaN;
+  if (!isoTime.test(text)) return NaN;
+  // Date.parse takes February 30 for a day in March.
+  const day = text.slice(0, 10);
+  return new Date(day).getUTCDate() === Number(day.slice(8)) ? Date.parse(text) : NaN;
 }
 
 function msOf(time: string | Date): number {
   const ms = typeof time === "string" ? timeIn(time) : time.getTime();
-  if (Number.isNaN(ms)) throw new EvaluationError("a string that is no ISO 8601 time is compared with a time");
+  if (Number.isNaN(ms))
+    throw new EvaluationError("only a day, or a time with its zone, in ISO 8601 compares with a time");
   return ms;
 }
 

@@ -130,6 +130,12 @@ test("a run with another type does not match, and a warning names it", async () 
   });
 });
 
+test("a time without a zone does not match, and the warning says what it lacks", async () => {
+  quietWorker({ workflows: [order] });
+  await startOrders({ a: { due: "2020-01-01T12:00:00" }, b: { due: "2020-02-29T23:00:00-06:00" } });
+  expect(await found("vars.due < now")).toEqual({ keys: "b", warnings: [expect.stringMatching(/order\/a.* zone/)] });
+});
+
 test("a mistake is refused with its position", async () => {
   const mistakes: readonly (readonly [where: string, position: number, advice: string])[] = [
     ['true && stauts != "failed"', 9, "Did you mean status?"],
@@ -149,6 +155,8 @@ test("a mistake is refused with its position", async () => {
     ['waiting > "10m"', 1, 'duration("10m")'],
     ['waiting > duration("1d")', 11, '"24h"'],
     ['created > "yesterday"', 11, "Write a time"],
+    ['created < "2027-02-30"', 11, "Write a time"],
+    ['created < timestamp("2027-04-31T00:00:00Z")', 11, "Write a timestamp"],
     ['created > timestamp("2027-01-01")', 11, "its zone"],
     ["version == 2", 1, "as a string"],
     ['id.matches("(")', 12, "Invalid regular expression"],
