@@ -16,9 +16,9 @@ export class Mistake extends Error {
   }
 }
 
-/** A variable, one of its fields, or a label. */
+/** A variable, one of its fields, or a label. Or a workflow or the name in a wait, whose absence the expression tests. */
 export interface Field {
-  /** Such as `["vars", "address", "city"]`. */
+  /** Such as `["vars", "address", "city"]`, `["waits", "signals", "paid"]` or `["workflow", "order"]`. */
   readonly path: readonly string[];
   readonly start: number;
   /** The expression can be true because a run lacks the field. */
@@ -79,6 +79,8 @@ function visit(node: ASTNode, place: Place, survey: Survey): void {
   if (path) return void survey.fields.push({ path, start: node.start, selectsByAbsence: false });
   const tested = testedPath(node);
   if (tested) return void survey.fields.push({ path: tested, start: node.start, selectsByAbsence: !place.isPositive });
+  if (!place.isPositive || node.op === "!=")
+    survey.fields.push(...comparedNames(node).map((path) => ({ path, start: node.start, selectsByAbsence: true })));
   switch (node.op) {
     case "value":
       if (typeof node.args === "string") survey.texts.push(node.args);
@@ -241,4 +243,13 @@ function testedPath(node: ASTNode): string[] | undefined {
   const key = textOf(node.args[0]);
   const root = rootOf(node.args[1]);
   return root && key !== undefined ? [...root, key] : undefined;
+}
+
+/** The paths of the names in `"paid" in waits.signals`, `workflow == "order"` and `workflow in ["order"]`. */
+function comparedNames(node: ASTNode): string[][] {
+  if (node.op !== "==" && node.op !== "!=" && node.op !== "in") return [];
+  const [left, right] = node.args;
+  const literals = [left, ...(right.op === "list" ? right.args : [right])].flatMap((one) => textOf(one) ?? []);
+  if (right.op === "." && isName(right.args[0], "waits")) return literals.map((name) => ["waits", right.args[1], name]);
+  return isName(left, "workflow") || isName(right, "workflow") ? literals.map((name) => ["workflow", name]) : [];
 }
