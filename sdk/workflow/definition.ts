@@ -102,7 +102,7 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly lacks?: (input: Json) => string | undefined;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
-  /** Only the queue of a host has this. */
+  /** @internal Only the queue of a host has this. */
   readonly hostedQueue?: HostedQueue;
   /** The code only passes values on, so it gets their forms, which may be those of another language. */
   readonly passesValues?: true;
