@@ -42,6 +42,16 @@ const unbundled = ["src/node/signals.js", "cluster/failpoint.js"];
 /** The node checks requests with the schemas in this file. */
 const openapi = "api/openapi.json";
 
+/**
+ * These packages have no CommonJS, and Jest cannot require their modules. So commonjs/ gets a copy of each, with its
+ * licence and the exports of these paths.
+ */
+const copied = [
+  { name: "jose", licence: "LICENSE.md", paths: [""] },
+  { name: "oauth4webapi", licence: "LICENSE.md", paths: [""] },
+  { name: "@marcbachmann/cel-js", licence: "LICENSE", paths: ["", "/evaluator"] },
+];
+
 const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
 await Promise.all([
@@ -51,7 +61,8 @@ await Promise.all([
     modules,
   ),
   transpile([nodeProgram], { ...modules, bundle: true, packages: "external", plugins: [inPlace()] }),
-  sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define })),
+  sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define }, withCopies)),
+  ...copied.map(copyPackage),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
 for (const outDir of ["dist", "commonjs"])
@@ -92,7 +103,11 @@ async function sdkSources(): Promise<string[]> {
   return Object.keys(metafile.inputs).filter((path) => path !== openapi);
 }
 
-async function transpile(entryPoints: string[], options: BuildOptions): Promise<void> {
+async function transpile(
+  entryPoints: string[],
+  options: BuildOptions,
+  edit = (text: string, _path: string) => text,
+): Promise<void> {
   const { outputFiles } = await build({
     ...options,
     absWorkingDir: root,
@@ -102,7 +117,32 @@ async function transpile(entryPoints: string[], options: BuildOptions): Promise<
     target: "node26",
     write: false,
   });
-  for (const { path, contents } of outputFiles) writeIfChanged(path, contents);
+  for (const { path, text } of outputFiles) writeIfChanged(path, Buffer.from(edit(text, path)));
+}
+
+function copyOf(name: string): string {
+  return join(root, "commonjs/packages", `${posix.basename(name)}.js`);
+}
+
+async function copyPackage({ name, licence, paths }: (typeof copied)[number]): Promise<void> {
+  const { outputFiles } = await build({
+    stdin: { contents: paths.map((path) => `export * from "${name}${path}";`).join(""), resolveDir: root },
+    banner: { js: `/*\n${readFileSync(join(root, "node_modules", name, licence), "utf8")}*/` },
+    absWorkingDir: root,
+    bundle: true,
+    format: "cjs",
+    platform: "node",
+    write: false,
+  });
+  for (const { contents } of outputFiles) writeIfChanged(copyOf(name), contents);
+}
+
+/** Lets the CommonJS file at `path` require the copies in place of the packages. */
+function withCopies(text: string, path: string): string {
+  return text.replace(/require\("([^."][^"]*)"\)/g, (call, wanted: string) => {
+    const found = copied.find(({ name, paths }) => paths.some((one) => name + one === wanted));
+    return found ? `require("${relative(dirname(path), copyOf(found.name)).replaceAll(sep, "/")}")` : call;
+  });
 }
 
 /** Leaves an unchanged file alone, because a cluster or a test may be loading it. */

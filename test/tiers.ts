@@ -25,6 +25,7 @@ export interface Tier {
 /** The tests with real processes that every change has to pass. */
 const core = [
   "e2e/deploy/packages.test.ts",
+  "e2e/sdk/commonjs.test.ts",
   "e2e/sdk/tutorial.test.ts",
   "faults/crash-sites.test.ts",
   "integrations/clients/python-packages.test.ts",

@@ -61,8 +61,8 @@ test("a repeated retry leaves out the runs that have failed again, even without 
 });
 
 test.each([
-  [["--type", "a", "--rate", "50"], 'not a rate, such as "50/s"'],
-  [["--type", "a", "--rate", "0/s"], 'not a rate, such as "50/s"'],
+  [["--type", "a", "--rate", "50"], "Write a count and a time, such as 50/s"],
+  [["--type", "a", "--rate", "0/s"], "Write a count and a time, such as 50/s"],
   [["--type", "a", "--rate", "5/M"], "minutes or months"],
   [["--type", "a", "--cursor", "1.a"], "--cursor needs --request-id"],
   [["a/1", "--rate", "5/s"], "--rate needs a filter"],

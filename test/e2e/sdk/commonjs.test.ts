@@ -32,10 +32,11 @@ test("a process runs, and is tested", async () => {
       cluster.worker({ workflows: [greet] });
       const result = (await cluster.client.start(greet, "you")).result();
       const error = await cluster.complete(result).catch((error) => error);
-      console.log(JSON.stringify([error instanceof Failure, error.message]));
+      const { Count } = await cluster.client.countRuns({ where: 'age > duration("1h")' });
+      console.log(JSON.stringify([error instanceof Failure, error.message, Count]));
       await cluster.close();
     })();`;
-  expect(await run(program)).toEqual([true, "Hello you"]);
+  expect(await run(program)).toEqual([true, "Hello you", 1]);
 });
 
 test("a test can replace an export, as `jest.spyOn` does", async () => {

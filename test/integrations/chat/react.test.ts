@@ -117,7 +117,8 @@ test("an approval outlasts a new worker of its version, and gives way to a messa
     ...["user: !pay more", "assistant: calls pay", "tool: The answer has ended before this call."],
     ...["user: !pay less", "assistant: calls pay", "tool: paid"],
   ]);
-  expect(await statusesOf("approval")).toEqual(["completed", "terminated", "completed"]);
+  // The cancelled turn stays open, because only a worker of its version can compensate it.
+  expect(await statusesOf("approval")).toEqual(["completed", "pending", "completed"]);
 }, 120_000);
 
 test("an approval executes its tool at the click, beside a slow tool and a second request", async () => {
