@@ -5,6 +5,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 const titles = {
   workflows:
     "Workflows: rate and costs for each run (W1, W4, W9, W11), child (W5, W7), order (W13) or step; times of a whole run",
+  cells:
+    "Cells: rate and costs for each step; cpuRatio is the CPU of node and worker on two cells, divided by that on one",
   load: "Closed loop",
   open: "Open loop, latency from the time when a request should have begun",
   failover: "The leader killed under load",

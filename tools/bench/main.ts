@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found } from "./figures.js";
 import { parseOptions, usage, type BenchOptions } from "./options.js";
 import { backup } from "./runs/backup.js";
+import { cells } from "./runs/cells.js";
 import { failover } from "./runs/failover.js";
 import { full } from "./runs/full.js";
 import { guard } from "./runs/guard.js";
@@ -47,6 +48,8 @@ async function measureAll(options: BenchOptions, found: Found): Promise<void> {
       return onCluster(options, (cluster) => suite(cluster, options, found));
     case "workflows":
       return inDirectory(options, (dir) => workflows(dir, options, found));
+    case "cells":
+      return inDirectory(options, (dir) => cells(dir, options, found));
     case "failover":
       return onCluster(options, (cluster) => failover(cluster, options.count, connections, found));
     case "steps":

@@ -10,6 +10,7 @@ what, one of
   (nothing)        every primitive in a closed loop
   --workflows      ${workflowLoads.map(({ label, name }) => `${label} ${name}`).join(", ")};
                    with --peer restate,dbos also on these; DBOS has no replica, and is compared only with one node
+  --cells          ten steps on two cells of one node and one worker each, in turns with one cell: what does a step cost?
   --rate N         an open loop: N operations begin per second, for every workload that can do this
   --failover N     kills the leader N times under load
   --steps          large requests: how long does each block a node, and how long do small requests wait?
@@ -25,9 +26,9 @@ how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
   --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs, --queries and --full (1)
-  --seconds N        duration of each measurement (8; with --workflows 3 per round)
-  --warmup N         seconds before each measurement that do not count (2; with --workflows 15 in all)
-  --rounds N         with --backup, --steps and --scale (5), and with --workflows (3)
+  --seconds N        duration of each measurement (8; with --workflows and --cells 3 per round)
+  --warmup N         seconds before each measurement that do not count (2; with --workflows 15 in all, with --cells 30)
+  --rounds N         with --backup, --cells, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1);
                      with --full: how many runs to measure (600000)
   --against DIR      with --workflows: another built checkout of slct, as one more engine;
@@ -44,6 +45,7 @@ how
 const modes = {
   rate: "open",
   workflows: "workflows",
+  cells: "cells",
   failover: "failover",
   steps: "steps",
   scale: "scale",
@@ -58,6 +60,7 @@ export type Mode = "load" | (typeof modes)[keyof typeof modes];
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   backup: { warmup: "15", nodes: "1,3" },
+  cells: { seconds: "3", warmup: "30" },
   full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
   queries: { nodes: "1" },
@@ -155,6 +158,7 @@ function parseFlags(argv: readonly string[]) {
     rate: text,
     workflows: yes,
     peer: { type: "string", multiple: true } as const,
+    cells: yes,
     failover: text,
     steps: yes,
     scale: text,

@@ -5,23 +5,29 @@
 import { peerName, type Values } from "./figures.js";
 import { median, sum } from "./load/statistics.js";
 
-export interface Pair {
-  readonly ours: () => Promise<Values>;
-  readonly peers: () => Promise<Values>;
+export interface Pair<Measured = Values> {
+  readonly ours: () => Promise<Measured>;
+  readonly peers: () => Promise<Measured>;
 }
 
 const compared = ["perSecond", "p50Ms", "p99Ms", "cpuMicrosPerOp", "syncsPerOp", "loadCores"];
 
-export async function measureInTurns({ ours, peers }: Pair, rounds: number): Promise<Values> {
-  const our: Values[] = [];
-  const peer: Values[] = [];
+export async function measureInTurns(pair: Pair, rounds: number): Promise<Values> {
+  const { our, peer } = await alternate(pair, rounds);
+  return compare(our, peer);
+}
+
+/** @returns the rounds of each subject */
+export async function alternate<Measured>({ ours, peers }: Pair<Measured>, rounds: number) {
+  const our: Measured[] = [];
+  const peer: Measured[] = [];
   for (let round = 0; round < rounds; round++) {
     // The first measurement affects the caches and the disk for the second, so the order alternates.
     if (round % 2 === 0) our.push(await ours());
     peer.push(await peers());
     if (round % 2 === 1) our.push(await ours());
   }
-  return compare(our, peer);
+  return { our, peer };
 }
 
 /** @returns the medians of both, and the ratio of their median rates */

@@ -124,7 +124,7 @@ function report(rounds: ReadonlyMap<string, readonly Round[]>, found: Found): vo
     if (name !== "slct") found(`, ${name}`, { ...medians(theirs), ...ratios(ours, theirs) });
 }
 
-function medians(rounds: readonly Round[]): Values {
+export function medians(rounds: readonly Round[]): Values {
   const names = Object.keys(rounds[0] ?? {});
   return Object.fromEntries(names.map((name) => [name, median(rounds.map((round) => round[name] ?? NaN))]));
 }
