@@ -10,6 +10,7 @@ import type { Json } from "../../protocol/responses.js";
 import { keysIn } from "../../protocol/large-values.js";
 import { isEnvelope, type Envelope } from "../../runs/format/run.js";
 import { fromBase64, toBase64 } from "./bytes.js";
+import { cipherOf } from "./cipher.js";
 import { SlctError } from "./errors.js";
 
 /** Turns JSON text into the bytes that are stored for a run, and back. Both functions may throw. */
@@ -35,8 +36,6 @@ export interface EncryptionOptions extends Pick<Codec, "covers"> {
 
 /** The first codec writes, all of them read. An empty list is plain JSON. */
 export type Codecs = readonly Codec[];
-
-const ivBytes = 12;
 
 /** @throws TypeError */
 export function codecList(codec: Codec | Codecs | undefined): Codecs {
@@ -99,28 +98,7 @@ export function encrypted(key: Uint8Array, options: EncryptionOptions | string =
   const { name: keyName = "1", covers, ...unknown } = given;
   if (Object.keys(unknown).length > 0) throw new TypeError("encrypted: the only option is `name`");
   checkCovers({ covers });
-  const algorithm = "AES-GCM";
-  let imported: ReturnType<typeof crypto.subtle.importKey> | undefined;
-  const cryptoKey = () =>
-    (imported ??= crypto.subtle.importKey("raw", new Uint8Array(key), algorithm, false, ["encrypt", "decrypt"]));
-  return {
-    name: `aes-gcm:${keyName}`,
-    async encode(text) {
-      const iv = crypto.getRandomValues(new Uint8Array(ivBytes));
-      const data = new TextEncoder().encode(text);
-      const sealed = await crypto.subtle.encrypt({ name: algorithm, iv }, await cryptoKey(), data);
-      const bytes = new Uint8Array(ivBytes + sealed.byteLength);
-      bytes.set(iv);
-      bytes.set(new Uint8Array(sealed), ivBytes);
-      return bytes;
-    },
-    async decode(bytes) {
-      const own = new Uint8Array(bytes);
-      const params = { name: algorithm, iv: own.subarray(0, ivBytes) };
-      const opened = await crypto.subtle.decrypt(params, await cryptoKey(), own.subarray(ivBytes));
-      return new TextDecoder().decode(opened);
-    },
-  };
+  return { name: `aes-gcm:${keyName}`, ...cipherOf(key) };
 }
 
 /** Makes a codec of a library with `pack` and `unpack`: `packed("msgpack", msgpackr)`. */
