@@ -1,8 +1,8 @@
 /**
  * A run as a query sees it. Each name of language.ts is a getter.
  *
- * The problem of a run costs much more than the other names. So its getter throws if nobody has looked for the problem,
- * and the scan does that only if CEL cannot decide by the other operands.
+ * Some problems need a search that costs much more than the other names. For such a run the getter throws, and the scan
+ * searches only if CEL cannot decide by the other operands.
  */
 import { readRuleId } from "../../protocol/frozen/limits.js";
 import { cancelSelect, resultOwner, splitId } from "../../protocol/frozen/names.js";
@@ -14,7 +14,7 @@ import type { RunSummaryOut } from "../../protocol/runs.js";
 import { isEnd } from "../../runs/views/summary.js";
 import type { Case, State } from "../../select/types.js";
 import { splitLabel } from "../wire/traits.js";
-import type { Outline } from "./outline.js";
+import type { Outline, Symptom } from "./outline.js";
 import { celValueOf, durationOf } from "./values.js";
 
 /** What all runs of one request share. */
@@ -32,6 +32,8 @@ export interface Scope {
 export interface Details {
   /** Absent only for an open run, if no expression needs its version. */
   readonly outline?: Outline | undefined;
+  /** Absent if the problem needs the summary. */
+  readonly symptom?: Symptom | undefined;
   readonly summary?: RunSummaryOut;
 }
 
@@ -85,7 +87,7 @@ export class Facts {
   }
 
   get problem(): string {
-    const { Problem, Codec, EndedAt } = this.details.summary ?? this.#lacks("summary");
+    const { Problem, Codec, EndedAt } = this.details.summary ?? this.details.symptom ?? this.#lacks("summary");
     const isRetrying = Codec !== undefined && !EndedAt && this.state.labels?.includes(`${markLabel}=retrying`);
     return Problem?.Code ?? (isRetrying ? "retrying" : "");
   }

@@ -1,13 +1,17 @@
 /**
- * Reads from the data of a state what its record does not tell: whether it is a run, how it has ended, and its version.
+ * Reads from the data of a state what its record does not tell: whether it is a run, how it has ended, its version and
+ * its problem.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { encodedErrorMessage } from "../../protocol/encoded-values.js";
 import { cancelSelect, splitId } from "../../protocol/frozen/names.js";
+import type { HoldOut } from "../../protocol/holds.js";
 import { isWorkflowName, typeOf } from "../../protocol/names.js";
 import type { StateOut } from "../../protocol/responses.js";
-import type { RunStatus } from "../../protocol/runs.js";
-import { codeVersionOf, isEnd, viewOf, type RunView } from "../../runs/views/summary.js";
-import type { Raw, State } from "../../select/types.js";
+import type { RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
+import { codeVersionOf, isEnd, summaryOf, viewOf, type RunView } from "../../runs/views/summary.js";
+import { mayBeStuck } from "../../runs/views/waiting.js";
+import type { Case, Raw, State } from "../../select/types.js";
 import { splitLabel } from "../wire/traits.js";
 
 /** A field is undefined if a codec hides it. */
@@ -17,6 +21,15 @@ export interface Outline {
   readonly version: string | undefined;
   /** The message of the error with which the run has ended, or empty. */
   readonly error: string | undefined;
+}
+
+/** The fields of a summary that decide the name `problem`. Only the code of the problem is exact. */
+export type Symptom = Pick<RunSummaryOut, "Problem" | "Codec" | "EndedAt">;
+
+/** What the problem of a pending run depends on, besides the run. */
+export interface Demand {
+  readonly workers: readonly WorkerOut[] | undefined;
+  readonly hold: HoldOut | undefined;
 }
 
 const decoder = new TextDecoder();
@@ -32,6 +45,26 @@ export function briefViewOf(state: State, data: Raw | undefined): RunView | unde
 export function outlineOf(view: RunView): Outline {
   const version = codeVersionOf(view) ?? (view.codec === undefined ? "" : undefined);
   return { status: view.status, version, error: errorOf(view) };
+}
+
+/**
+ * Finds the problem of a run from its brief view.
+ * @returns undefined if that needs more: the holder of the run, the search for `stuck`, or other fields of its state
+ */
+export function symptomOf(view: RunView, state: State, demand: Demand | undefined): Symptom | undefined {
+  const { id: ID, status: Status, selects, callback, places, lastDetails } = state;
+  if (Status === "running") return undefined;
+  if (Status === "pending" && (demand === undefined || (callback ?? places ?? lastDetails) !== undefined))
+    return undefined;
+  const symptom = summaryOf(view, demand?.workers, demand?.hold);
+  const Selects = selects.map(({ cases }) => ({ Cases: cases.map(briefCaseOf) }));
+  return symptom.Problem === undefined && mayBeStuck({ ID, Status, Selects }) ? undefined : symptom;
+}
+
+function briefCaseOf(one: Case) {
+  const Op = caseOps[one.op];
+  if (one.op === "take") return { Op, Needs: one.needs };
+  return one.op === "send" || one.op === "recv" ? { Op, Chan: one.chan } : { Op };
 }
 
 function errorOf({ done, status }: RunView): string | undefined {

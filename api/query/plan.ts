@@ -29,6 +29,7 @@ export interface Plan extends Omit<Scope, "nowMs"> {
   readonly fields: readonly Field[];
   /** The data of open runs must be read too. */
   readonly needsData: boolean;
+  readonly readsProblem: boolean;
   /** Each run that matches needs its summary. */
   readonly listsRuns: boolean;
   readonly hasLoops: boolean;
@@ -58,6 +59,7 @@ export function planOf(
   const unproven = fields.flatMap((field, n) => (byAbsence.includes(field) ? n : []));
   const first = unproven.length > 0 ? { ...scanProgress(fields), isProving: true, unseen: unproven } : undefined;
   const readsVersion = codeVersion !== undefined || expressions.some((one) => one.readsVersion);
+  const readsProblem = expressions.some((one) => one.readsProblem);
   const states = checkedStateQuery(api, candidatesOf(filter, condition));
   return {
     filter,
@@ -67,7 +69,8 @@ export function planOf(
     condition,
     columns,
     fields,
-    needsData: readsVersion || !openStatuses.includes(status),
+    needsData: readsVersion || readsProblem || !openStatuses.includes(status),
+    readsProblem,
     listsRuns,
     hasLoops: expressions.some((one) => one.hasLoops),
     progress: cursor === undefined ? (first ?? scanProgress(fields)) : readProgress(cursor, fields.length),

@@ -23,7 +23,7 @@ import { stateChunks } from "../wire/responses.js";
 import { refusalOf } from "./compile.js";
 import { writeProgress, type Progress } from "./cursor.js";
 import { Facts, type Scope } from "./facts.js";
-import { briefViewOf, isOpenRun, mayBeRun, outlineOf } from "./outline.js";
+import { briefViewOf, isOpenRun, mayBeRun, outlineOf, symptomOf } from "./outline.js";
 import { evaluationMsMax, Pace } from "./pace.js";
 import { scanProgress, type Plan } from "./plan.js";
 import { Mistake, type Field } from "./survey.js";
@@ -71,7 +71,8 @@ export class Scan {
   readonly #untilMs = performance.now() + pageMsMax;
   readonly #warnings: string[] = [];
   #progress: Progress;
-  #workers: Promise<readonly WorkerOut[] | undefined> | undefined;
+  /** The summary of the first pending or running run asks for the workers. */
+  #asked: { readonly workers: readonly WorkerOut[] | undefined } | undefined;
   #scanned = 0;
   #batchSize: number = batchSizes.first;
 
@@ -173,13 +174,16 @@ export class Scan {
 
   /** Undefined if the state is no run, or does not pass the filter. */
   #factsOf({ read, dataOf }: Candidate): Facts | undefined {
-    const { filter, needsData } = this.#plan;
+    const { filter, needsData, readsProblem } = this.#plan;
     const state = read();
     if (!state || !mayBeRun(state.id) || isHiddenFrom(filter, state.id)) return undefined;
     if (!needsData && isOpenRun(state)) return new Facts(state, this.#scope, {});
     const view = briefViewOf(state, dataOf(state));
     const passes = view && (this.#progress.isProving || passesFilter(this.#service, view, filter));
-    return passes ? new Facts(state, this.#scope, { outline: outlineOf(view) }) : undefined;
+    if (!passes) return undefined;
+    const demand = this.#asked && { workers: this.#asked.workers, hold: this.#service.hold?.(state.id) };
+    const symptom = readsProblem ? symptomOf(view, state, demand) : undefined;
+    return new Facts(state, this.#scope, { outline: outlineOf(view), symptom });
   }
 
   async #candidates(states: Omit<StateQuery, "limit">): Promise<Pick<StatePage, "candidates" | "cursor">> {
@@ -239,8 +243,8 @@ export class Scan {
     const view = viewOf(JSON.parse(text) as StateOut);
     if (view === undefined || !passesFilter(service, view, filter)) return undefined;
     const isDue = view.status === "pending" || view.status === "running";
-    const workers = isDue ? await (this.#workers ??= workersOf(service, states.prefix)) : undefined;
-    const listed = await listedRun(service, view, workers);
+    if (isDue) this.#asked ??= { workers: await workersOf(service, states.prefix) };
+    const listed = await listedRun(service, view, this.#asked?.workers);
     const summary = listsRuns ? await withBlocker(service, listed, awaitedBy(view)) : listed;
     return new Facts(record.state, this.#scope, { summary, outline: outlineOf(view) });
   }

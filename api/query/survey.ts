@@ -32,6 +32,7 @@ export interface Survey {
   /** The expression has a macro or a regular expression, so its time is not bounded by the size of its values. */
   hasLoops: boolean;
   readsVersion: boolean;
+  readsProblem: boolean;
   additions: number;
 }
 
@@ -66,7 +67,14 @@ const statusHints = new Map([
 
 /** @throws Mistake */
 export function surveyOf(root: ASTNode): Survey {
-  const survey: Survey = { fields: [], texts: [], hasLoops: false, readsVersion: false, additions: 0 };
+  const survey: Survey = {
+    fields: [],
+    texts: [],
+    hasLoops: false,
+    readsVersion: false,
+    readsProblem: isName(root, "problem"),
+    additions: 0,
+  };
   if (!isClosed(root)) visit(root, { isPositive: true, bound: [] }, survey);
   return survey;
 }
@@ -127,6 +135,7 @@ function visit(node: ASTNode, place: Place, survey: Survey): void {
     case "<=":
     case ">":
     case ">=":
+      survey.readsProblem ||= node.args.some((side) => isName(side, "problem"));
       return checkComparison(node.op, node.args) ? undefined : within(...node.args);
   }
 }

@@ -66,14 +66,20 @@ export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
   return records.flatMap(({ Cases = [] }) => Cases.flatMap(({ Inbox }) => Inbox ?? []));
 }
 
+interface Waiter extends Pick<StateOut, "ID" | "Status"> {
+  readonly Selects: readonly { readonly Cases: readonly WaitingCase[] }[];
+}
+
+type WaitingCase = Pick<CaseOut, "Op" | "Chan"> & { readonly Needs?: unknown };
+
 /**
  * Whether the run has a wait that only other runs can end. If it has none, a read skips the search of
  * cluster/inspect/stuck.ts.
  */
-export function mayBeStuck({ ID, Status, Selects }: StateOut): boolean {
+export function mayBeStuck({ ID, Status, Selects }: Waiter): boolean {
   if (Status !== "waiting") return false;
   if (isMessage(ID) || isSchedule(ID)) return true;
-  const needsRun = ({ Needs, Chan }: CaseOut) => Needs !== undefined || (ownerOf(String(Chan)) ?? ID) !== ID;
+  const needsRun = ({ Needs, Chan }: WaitingCase) => Needs !== undefined || (ownerOf(String(Chan)) ?? ID) !== ID;
   return Selects.some(({ Cases }) => Cases.some(needsRun) && !Cases.some(({ Op }) => Op === caseOps.time));
 }
 

@@ -1,8 +1,9 @@
 /** Queries over runs: what they select, what they refuse, and how they count and change. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { groupsMax } from "../../protocol/queries.js";
 import type { Client, Fetch, ListRunsOptions, SlctError } from "../../sdk/client.js";
 import { Failure, workflow, type RunContext } from "../../sdk/sdk.js";
+import type { MemoryNode } from "../../src/testing/memory-node.js";
 import { ask } from "../api/run-fixture.js";
 import { invoke } from "../cli/invoke.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
@@ -226,6 +227,19 @@ test("a query sees the waits and the problem of a run", async () => {
   const Blocker = { ID: "unserved/u", Message: "No worker polls for app:unserved." };
   for (const filter of [{ prefix: "job/n" }, { where: 'id == "job/n"' }])
     expect((await cluster.client.listRuns(filter)).Runs).toMatchObject([{ Blocker }]);
+});
+
+test("a query by problem reads waiting and ended runs once, and only the first batch of a backlog twice", async () => {
+  await openShop();
+  const reads = vi.spyOn(cluster.node as MemoryNode, "state");
+  const count = async (where: string) => (await cluster.client.countRuns({ where })).Count;
+  expect([await count('problem == ""'), reads.mock.calls]).toEqual([6, []]);
+  const unserved = workflow("unserved", { version: 1 }, () => Promise.resolve());
+  for (let n = 0; n < 100; n++) await cluster.client.start(unserved, null, { id: String(n) });
+  await cluster.advance("1m");
+  reads.mockClear();
+  expect(await count('problem == "no_worker"')).toBe(100);
+  expect(reads.mock.calls.length).toBeLessThanOrEqual(16);
 });
 
 test("a count is whole over many batches, and has a bound on its groups", async () => {
