@@ -116,7 +116,7 @@ export function schedules(client: Client): Schedules {
       await deleteIfEmpty(client, name);
     },
     async *list() {
-      for await (const state of client.states({ prefix })) {
+      for await (const state of client.states({ prefix, data: false })) {
         const view = scheduleIn<ScheduleView>(state);
         if (view !== undefined) yield view;
       }

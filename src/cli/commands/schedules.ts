@@ -2,15 +2,17 @@
  * `slct schedule`: lists schedules, starts their runs by hand, and pauses or removes them. Programs create them.
  */
 import type { Command } from "@commander-js/extra-typings";
+import { prefixOf, scheduleName } from "../../../protocol/names.js";
 import { nearest } from "../../../protocol/near.js";
 import { SlctError } from "../../../sdk/client.js";
 import type { Schedules, ScheduleView } from "../../../sdk/schedules.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { instant } from "../arguments.js";
 import { noteOf } from "../errors.js";
 import { confirm } from "../input.js";
 import type { Columns } from "../output.js";
 import { skippedText } from "../../../runs/views/change-text.js";
-import { scheduleTexts } from "../../../runs/views/schedules.js";
+import { scheduleIn, scheduleTexts } from "../../../runs/views/schedules.js";
 import { act, show, type Shell } from "../shell.js";
 import { aligned } from "../text.js";
 
@@ -74,10 +76,11 @@ async function readAll(shell: Shell): Promise<ScheduleView[]> {
 
 /** Reads a schedule. That needs no worker, so a wrong name fails at once. @throws SlctError `not_found` */
 async function find(shell: Shell, name: string): Promise<ScheduleView> {
-  const all = await readAll(shell);
-  const found = all.find((one) => one.name === name);
+  const reading = shell.client.getState(prefixOf(scheduleName) + name, { journal: false });
+  const state = await reading.catch(ignoring("not_found", "bad_id"));
+  const found = state && scheduleIn<ScheduleView>(state);
   if (found) return found;
-  const meant = nearest(name, all.map(nameOf));
+  const meant = nearest(name, (await readAll(shell)).map(nameOf));
   const advice = meant === undefined ? "" : ` Did you mean ${meant}?`;
   throw new SlctError("not_found", `There is no schedule ${name}.${advice}`, { status: 404 });
 }

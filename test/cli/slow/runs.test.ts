@@ -1,6 +1,7 @@
 /** What the command tells about runs in a test cluster. */
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
+import type { Fetch } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
@@ -129,6 +130,20 @@ test("it triggers a missed time", async () => {
   await cluster.complete(schedules(cluster.client).set("nightly", invoice, null, { cron: "0 2 * * *" }));
   const { out } = await slct("schedule trigger nightly --at 2029-12-24T02:00Z");
   expect(out).toBe("invoice/nightly-2029-12-24T02:00:00.000Z\n");
+});
+
+test("it reads only the schedule that it shows, and lists the others only for a wrong name", async () => {
+  quietWorker({ workflows: [invoice, ...scheduler.workflows] });
+  for (const name of ["nightly", "weekly", "yearly"])
+    await cluster.complete(schedules(cluster.client).set(name, invoice, null, { cron: "0 2 * * *" }));
+  const paths: string[] = [];
+  const fetch: Fetch = (url, init) => {
+    paths.push(decodeURIComponent(new URL(url).pathname));
+    return cluster.fetch(url, init);
+  };
+  const { out } = await invoke(["schedule", "show", "weekly"], { fetch, env: { SLCT_ENDPOINTS: "http://memory" } });
+  expect([out, paths]).toEqual([expect.stringContaining("weekly"), ["/state/slct.schedule/weekly"]]);
+  expect((await slct("schedule show weakly")).err).toContain("Did you mean weekly?");
 });
 
 test("a signal waits for a missing run with --ahead", async () => {
