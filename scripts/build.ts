@@ -34,10 +34,34 @@ const define = { "import.meta.url": "undefined" };
 
 const modules = { format: "esm", outdir: "dist", sourcemap: true } as const;
 
-/** The program of a node is bundled, because loading its 400 modules one by one takes a third of its start. */
-const nodeProgram = "src/node/program.ts";
-/** The bundle shares the state of these with src/main.ts and the chaos tool. */
-const unbundled = ["src/node/signals.js", "cluster/failpoint.js"];
+/** A bundle shares the state of these with src/main.ts and the chaos tool. */
+const shared = ["src/node/signals.js", "cluster/failpoint.js"];
+
+/** These programs are bundled, because loading 400 modules one by one takes a third of a node's start, and most of a command. */
+const programs: readonly Program[] = [
+  { entry: "src/node/program.ts", unbundled: shared, splitting: false },
+  {
+    entry: "src/cli/main.ts",
+    // These execute workflows, and the SDK tells its own frames from those of a workflow by their files.
+    unbundled: [
+      ...shared,
+      "sdk/sdk.js",
+      "src/host/program.js",
+      "src/cli/local/demo.js",
+      "src/testing/server/server.js",
+    ],
+    splitting: true,
+  },
+];
+
+interface Program {
+  readonly entry: string;
+  readonly unbundled: readonly string[];
+  /** The code that the program imports on demand goes into chunks next to it. */
+  readonly splitting: boolean;
+}
+
+const chunkPrefix = "chunk-";
 
 /** The node checks requests with the schemas in this file. */
 const openapi = "api/openapi.json";
@@ -57,10 +81,10 @@ for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeO
 await Promise.all([
   flags.declarations && declare(),
   transpile(
-    folders.flatMap(sourcesIn).filter((path) => path !== nodeProgram),
+    folders.flatMap(sourcesIn).filter((path) => !programs.some(({ entry }) => entry === path)),
     modules,
   ),
-  transpile([nodeProgram], { ...modules, bundle: true, packages: "external", plugins: [inPlace()] }),
+  ...programs.map(bundle),
   sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define }, withCopies)),
   ...copied.map(copyPackage),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
@@ -103,11 +127,26 @@ async function sdkSources(): Promise<string[]> {
   return Object.keys(metafile.inputs).filter((path) => path !== openapi);
 }
 
+async function bundle(program: Program): Promise<void> {
+  const { entry, splitting } = program;
+  const folder = posix.dirname(entry);
+  const chunks = { splitting, chunkNames: `${folder}/${chunkPrefix}[hash]` };
+  const plugins = [inPlace(program)];
+  const written = await transpile([entry], { ...modules, ...chunks, bundle: true, packages: "external", plugins });
+  const stale = filesIn(`dist/${folder}`).filter((path) => isChunk(path) && !written.includes(join(root, path)));
+  for (const path of stale) rmSync(join(root, path), { force: true });
+}
+
+function isChunk(path: string): boolean {
+  return posix.basename(path).startsWith(chunkPrefix);
+}
+
+/** @returns the absolute paths of the output */
 async function transpile(
   entryPoints: string[],
   options: BuildOptions,
   edit = (text: string, _path: string) => text,
-): Promise<void> {
+): Promise<string[]> {
   const { outputFiles } = await build({
     ...options,
     absWorkingDir: root,
@@ -118,6 +157,7 @@ async function transpile(
     write: false,
   });
   for (const { path, text } of outputFiles) writeIfChanged(path, Buffer.from(edit(text, path)));
+  return outputFiles.map(({ path }) => path);
 }
 
 function copyOf(name: string): string {
@@ -153,8 +193,8 @@ function writeIfChanged(path: string, contents: Uint8Array): void {
 }
 
 /** Lets the modules of the bundle find files as if each were at its own place in dist/. */
-function inPlace(): Plugin {
-  const fromBundle = (path: string) => `./${relative(join(root, dirname(nodeProgram)), path).replaceAll(sep, "/")}`;
+function inPlace({ entry, unbundled }: Program): Plugin {
+  const fromBundle = (path: string) => `./${relative(join(root, dirname(entry)), path).replaceAll(sep, "/")}`;
   return {
     name: "in-place",
     setup(bundler) {
@@ -185,6 +225,6 @@ function removeOrphans(outDir: string, folder: string): void {
   for (const path of filesIn(`${outDir}/${folder}`)) {
     const name = /^[^/]+\/(.+)\.(d\.ts|js|js\.map)$/.exec(path)?.[1];
     const hasSource = ["ts", "js"].some((ending) => existsSync(join(root, `${name}.${ending}`)));
-    if (name !== undefined && !hasSource) rmSync(join(root, path), { force: true });
+    if (name !== undefined && !hasSource && !isChunk(path)) rmSync(join(root, path), { force: true });
   }
 }
