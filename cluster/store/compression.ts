@@ -4,22 +4,20 @@
  * The flush does this in its short slices on the main thread. The thread pool needs at least twice the CPU for each
  * entry, and for a short entry its call costs the main thread as much as the compression.
  */
-import { deflateRawSync } from "node:zlib";
+import { constants, zstdCompressSync } from "node:zlib";
 import { keys } from "../../select/keys.js";
 
-/** A shorter entry saves too little for the time that zlib needs to start. */
+/** A shorter entry saves too little for the time that the compressor needs to start. */
 const entryBytesMin = 2048;
 /** A longer entry would take more than a slice of the flush. */
 const entryBytesMax = 128 * 1024;
-const windowBitsMax = 15;
-/** zlib finds no repetition in the last bytes of its window. */
-const lookaheadBytes = 262;
+const params = { [constants.ZSTD_c_compressionLevel]: 1 };
 
-/** @returns raw DEFLATE (RFC 1951), or undefined if the record stays as it is */
-export function deflatedEntry(key: string, value: Uint8Array): Buffer | undefined {
-  if (value.length < entryBytesMin || value.length > entryBytesMax || !key.startsWith(keys.entries)) return undefined;
-  // zlib takes longer to allocate its usual tables than to compress a short entry. So they fit the entry.
-  const windowBits = Math.min(windowBitsMax, Math.ceil(Math.log2(value.length + lookaheadBytes)));
-  const deflated = deflateRawSync(value, { level: 1, windowBits, memLevel: windowBits - 7, chunkSize: value.length });
-  return deflated.length < value.length ? deflated : undefined;
+/** @returns a frame of Zstandard (RFC 8878), or undefined if the record stays as it is */
+export function compressedEntry(key: string, value: Uint8Array): Buffer | undefined {
+  const { length } = value;
+  if (length < entryBytesMin || length > entryBytesMax || !key.startsWith(keys.entries)) return undefined;
+  // With the length, the compressor allocates only the tables that this entry needs.
+  const frame = zstdCompressSync(value, { params, pledgedSrcSize: length, chunkSize: length });
+  return frame.length < length ? frame : undefined;
 }

@@ -4,7 +4,7 @@
  * After damage, LevelDB may return a wrong value or none, without an error. Therefore each record has a checksum over
  * its key and value, and the store keeps a hash of all records (docs/decisions/003-hash-of-all-records.md).
  */
-import { crc32, inflateRawSync } from "node:zlib";
+import { crc32, inflateRawSync, zstdDecompressSync } from "node:zlib";
 import { decode, encode } from "../codec.js";
 import { newestVersion } from "../../protocol/frozen/versions.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
@@ -29,11 +29,11 @@ const pointerMark = 0xc1;
 const pointerBytes = 21;
 
 /**
- * A compressed binary value is `checksum of the record · mark (1 byte) · own checksum (4) · raw DEFLATE`. It keeps the
- * checksum of its plain form, so the hash of all records does not depend on the version of zlib. The mark would begin
+ * A compressed binary value is `checksum of the record · mark (1 byte) · own checksum (4) · compressed bytes`. It keeps the
+ * checksum of its plain form, so the hash of all records does not depend on the compressor. Each mark would begin
  * an extension of msgpack, which no record is.
  */
-const compressedMark = 0xc9;
+const compressedMarks = { zstandard: 0xc8, deflate: 0xc9 } as const;
 const compressedHeadBytes = 9;
 /** The first cluster version whose records can be compressed. */
 export const compressingVersion = 5;
@@ -86,17 +86,20 @@ export function encodeBytesHead(key: string, value: Uint8Array, keySum = crc32(k
   return { bytes, sum };
 }
 
-/** @param sum the checksum of the record of the value that `deflated` stands for */
-export function encodeCompressed(key: string, sum: number, deflated: Buffer): Buffer {
-  const stored = Buffer.concat([Buffer.allocUnsafe(compressedHeadBytes), deflated]);
+/** @param sum the checksum of the record of the value that this frame of Zstandard stands for */
+export function encodeCompressed(key: string, sum: number, frame: Buffer): Buffer {
+  const stored = Buffer.concat([Buffer.allocUnsafe(compressedHeadBytes), frame]);
   stored.writeUInt32LE(sum);
-  stored[checksumBytes] = compressedMark;
+  stored[checksumBytes] = compressedMarks.zstandard;
   stored.writeUInt32LE(ownSumOf(key, stored), checksumBytes + 1);
   return stored;
 }
 
 function isCompressed(stored: Buffer): boolean {
-  return stored[checksumBytes] === compressedMark && stored.length > compressedHeadBytes;
+  const mark = stored[checksumBytes];
+  return (
+    (mark === compressedMarks.zstandard || mark === compressedMarks.deflate) && stored.length > compressedHeadBytes
+  );
 }
 
 function ownSumOf(key: string, compressed: Buffer): number {
@@ -132,8 +135,9 @@ export function decodePointer(held: Buffer): Pointer | undefined {
 
 /** @param stored a record that was checked */
 export function decodeRecord(stored: Buffer): unknown {
-  if (isCompressed(stored)) return inflateRawSync(stored.subarray(compressedHeadBytes));
-  return decode(stored.subarray(checksumBytes));
+  if (!isCompressed(stored)) return decode(stored.subarray(checksumBytes));
+  const expand = stored[checksumBytes] === compressedMarks.zstandard ? zstdDecompressSync : inflateRawSync;
+  return expand(stored.subarray(compressedHeadBytes));
 }
 
 /** The sum of a 64-bit hash per record. It does not depend on the order of writes, so it is equal on all replicas. */
