@@ -97,31 +97,38 @@ export function inStoredForm(stored: StoredData): StoredData {
   return upgraded(stored);
 }
 
-/** The `Data` that is stored for an open run, and the copy that the end of a run keeps. */
-export function writeRun(run: RunningData): StoredData {
+/**
+ * The `Data` that is stored for an open run, and the copy that the end of a run keeps.
+ * @param plainCount so many of the first entries are known to have no form
+ */
+export function writeRun(run: RunningData, plainCount = 0): StoredData {
   const { journal, ...data } = run;
   const stored: StoredData = Object.assign(data, { process: [run.process] as const }, forPreviousWorkers(run));
-  if (mustGuard(run)) Object.assign(stored, formatFor({ ...factsOf(run), isGuarded: true }));
+  if (mustGuard(run) || hasForms(run, plainCount))
+    Object.assign(stored, formatFor({ ...factsOf(run), isGuarded: true }));
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
 }
 
 /** A worker may drop `followed`, because the next one finds it again. */
 function mustGuard(run: RunningData): boolean {
   if (Object.values(run.loops ?? {}).some((frame) => frame?.isGuarded)) return true;
-  return (run.spent?.[0] ?? run.sharedVar ?? run.sources) !== undefined || hasForms(run);
+  return (run.spent?.[0] ?? run.sharedVar ?? run.sources) !== undefined;
 }
 
-/** Each commit asks for all entries of its journal again, and an entry keeps its identity. */
+/** Each commit asks again, and an input or an entry keeps its identity. */
 const withForms = new WeakMap<object, boolean>();
 
+export function hasForm(part: unknown): boolean {
+  if (typeof part !== "object" || part === null) return false;
+  const found = withForms.get(part) ?? containsForm(part);
+  withForms.set(part, found);
+  return found;
+}
+
 /** A worker that knows no forms would give them to the code as objects. */
-function hasForms({ input, loops, ended, received, retries, journal }: RunningData): boolean {
-  const has = (part: unknown): boolean => {
-    if (typeof part !== "object" || part === null) return false;
-    if (!withForms.has(part)) withForms.set(part, containsForm(part));
-    return withForms.get(part) === true;
-  };
-  return has(input) || containsForm([loops, ended, received, retries]) || journal.some(has);
+function hasForms({ input, loops, ended, received, retries, journal }: RunningData, plainCount: number): boolean {
+  for (let at = plainCount; at < journal.length; at++) if (hasForm(journal[at])) return true;
+  return hasForm(input) || containsForm([loops, ended, received, retries]);
 }
 
 /**

@@ -193,6 +193,7 @@ function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
     data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run, add, keepsLease), takes && { takes }),
     ...common,
     ...(journal && { journal }),
+    plainCount: run.journal.plainCount,
     add,
     // A select that has got more cases replaces the stored one.
     cancel: [

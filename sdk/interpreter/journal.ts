@@ -6,7 +6,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { SlctError } from "../values/errors.js";
 import { HeldResults, shelvedIn } from "../values/shelf.js";
-import { sharedLength, readAs } from "../../runs/format/format.js";
+import { hasForm, sharedLength, readAs } from "../../runs/format/format.js";
 import type { JournalChange, JournalEntry } from "../../runs/format/run.js";
 
 /** The most characters of JSON in a journal that is kept in `Data`. Each commit would write a larger one again. */
@@ -33,6 +33,7 @@ export class Journal {
   readonly #byOp = new Map<string, JournalEntry>();
   /** How many of the first entries the journal of the state has. Undefined if all entries are kept in `Data`. */
   #stored: number | undefined;
+  #plainCount = 0;
   readonly #held = new HeldResults();
 
   constructor(entries: readonly JournalEntry[], isApart: boolean) {
@@ -51,6 +52,12 @@ export class Journal {
 
   get isApart(): boolean {
     return this.#stored !== undefined;
+  }
+
+  /** How many of the first entries have no form. A commit reads this, so that it need not look at all entries again. */
+  get plainCount(): number {
+    while (this.#plainCount < this.#entries.length && !hasForm(this.#entries[this.#plainCount])) this.#plainCount += 1;
+    return this.#plainCount;
   }
 
   /** Whether the journal is too large for `Data`. */
@@ -109,6 +116,7 @@ export class Journal {
     this.#entries.splice(at, count, entry);
     this.#byOp.set(entry.op, entry);
     this.#held.remove(entry.op);
+    this.#plainCount = Math.min(this.#plainCount, at);
     if (this.#stored !== undefined) this.#stored = Math.min(this.#stored, at);
   }
 
@@ -120,6 +128,7 @@ export class Journal {
       const { op } = entry;
       if (!op.startsWith(inside)) return true;
       if (this.#stored !== undefined && at < this.#stored) this.#stored = at;
+      this.#plainCount = Math.min(this.#plainCount, at);
       this.#byOp.delete(op);
       this.#held.remove(op);
       dropped.push(entry);

@@ -45,6 +45,8 @@ export interface Content {
   readonly data: RunningData | DoneData;
   /** The change to the journal of the state, if the run uses that. Then `data.journal` is not part of `Data`. */
   readonly journal?: JournalChange;
+  /** So many of the first entries of `data.journal` have no form. */
+  readonly plainCount?: number;
   /** The stored form of `data` and `journal`, if large values have moved into the journal. */
   readonly spilled?: Spilled<RunningData | DoneData>;
   /**
@@ -113,7 +115,7 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
     if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
   const newLabels = withMark(content.labels ?? labels, mark) ?? content.labels;
   const ownBody = present({
-    Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
+    Data: "result" in data ? data : writeRun(withBegun(data, content.begun), content.plainCount),
     Failed: "failed" in data || undefined,
     Journal: journal && { Keep: journal.keep, Add: journal.add },
     Vars: vars,

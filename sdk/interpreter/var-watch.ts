@@ -27,6 +27,8 @@ export function takeDifference(run: Run): Difference | undefined {
   const watch = run.code.loopVars;
   const { copy: earlier, objects } = watch;
   takeCopy(run);
+  // A run without variables keeps its copy.
+  if (watch.copy === earlier) return undefined;
   const parts = changedParts(earlier, watch.copy);
   const replaced = replacedPaths(objects, run.vars);
   const paths = [...parts.map(({ path }) => path), ...replaced];
@@ -37,6 +39,7 @@ export function takeDifference(run: Run): Difference | undefined {
 
 /** A variable that has not changed keeps the same object in the copy. That spares memory, and later comparisons. */
 export function takeCopy({ vars, code: { loopVars: watch } }: Run): void {
+  if (watch.texts.size === 0 && Object.keys(vars).length === 0) return;
   const texts = new Map(Object.entries(vars).map(([name, value]) => [name, textOf(value)]));
   const members = [...texts].flatMap(([name, text]): [string, Json][] => {
     if (text === undefined) return [];
