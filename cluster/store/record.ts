@@ -30,10 +30,12 @@ const pointerBytes = 21;
 
 /**
  * A compressed binary value is `checksum of the record · mark (1 byte) · own checksum (4) · compressed bytes`. It keeps the
- * checksum of its plain form, so the hash of all records does not depend on the compressor. Each mark would begin
+ * checksum of its plain form, so the hash of all records does not depend on the compressor. The mark would begin
  * an extension of msgpack, which no record is.
  */
-const compressedMarks = { zstandard: 0xc8, deflate: 0xc9 } as const;
+const compressedMark = 0xc9;
+/** The first bytes of a frame of Zstandard. Other compressed bytes are raw DEFLATE, which zlib never begins like this. */
+const zstandardMagic = 0xfd2fb528;
 const compressedHeadBytes = 9;
 /** The first cluster version whose records can be compressed. */
 export const compressingVersion = 5;
@@ -90,16 +92,13 @@ export function encodeBytesHead(key: string, value: Uint8Array, keySum = crc32(k
 export function encodeCompressed(key: string, sum: number, frame: Buffer): Buffer {
   const stored = Buffer.concat([Buffer.allocUnsafe(compressedHeadBytes), frame]);
   stored.writeUInt32LE(sum);
-  stored[checksumBytes] = compressedMarks.zstandard;
+  stored[checksumBytes] = compressedMark;
   stored.writeUInt32LE(ownSumOf(key, stored), checksumBytes + 1);
   return stored;
 }
 
 function isCompressed(stored: Buffer): boolean {
-  const mark = stored[checksumBytes];
-  return (
-    (mark === compressedMarks.zstandard || mark === compressedMarks.deflate) && stored.length > compressedHeadBytes
-  );
+  return stored[checksumBytes] === compressedMark && stored.length > compressedHeadBytes;
 }
 
 function ownSumOf(key: string, compressed: Buffer): number {
@@ -136,7 +135,7 @@ export function decodePointer(held: Buffer): Pointer | undefined {
 /** @param stored a record that was checked */
 export function decodeRecord(stored: Buffer): unknown {
   if (!isCompressed(stored)) return decode(stored.subarray(checksumBytes));
-  const expand = stored[checksumBytes] === compressedMarks.zstandard ? zstdDecompressSync : inflateRawSync;
+  const expand = stored.readUInt32LE(compressedHeadBytes) === zstandardMagic ? zstdDecompressSync : inflateRawSync;
   return expand(stored.subarray(compressedHeadBytes));
 }
 

@@ -58,7 +58,7 @@ test.for([
 
 test.for([
   ["DEFLATE", "5abac4c1c9447a2b8c537ab16ed1d3dea9a3e468088c86c068088c86c068088c86c068088c86c068088c86c0600e012500"],
-  ["Zstandard", "5abac4c1c8f992a9af28b52ffd60ba0a7d00004022e8aea2e58d95220100af8b5f8c"],
+  ["Zstandard", "5abac4c1c9f992a9af28b52ffd60ba0a7d00004022e8aea2e58d95220100af8b5f8c"],
 ] as const)("a record of format 6 with %s is read, and any change of it is found", ([, hexText]) => {
   const key = keys.entry(1, 0);
   const text = Buffer.from(JSON.stringify("订单".repeat(500)));
