@@ -51,7 +51,9 @@ export function unescaped(form: Escaped): Json {
 export function containsForm(json: unknown, fits?: (form: Form) => boolean): boolean {
   if (typeof json !== "object" || json === null) return false;
   if (isForm(json) && (fits?.(json) ?? true)) return true;
-  return (Array.isArray(json) ? json : Object.values(json)).some((part) => containsForm(part, fits));
+  // With a callback, V8 would allocate its scope for each part of the value.
+  for (const part of Array.isArray(json) ? json : Object.values(json)) if (containsForm(part, fits)) return true;
+  return false;
 }
 
 /**

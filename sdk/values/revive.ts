@@ -22,7 +22,7 @@ export interface Reading {
 
 export function revive(json: Json, reading: Reading): unknown {
   if (typeof json !== "object" || json === null) return json;
-  if (Array.isArray(json)) return (json as readonly Json[]).map((item) => revive(item, reading));
+  if (Array.isArray(json)) return revivedItems(json as readonly Json[], reading);
   const fields = json as Readonly<Record<string, Json>>;
   const special = typeof fields["$slct"] === "string" ? specialOf(json, reading) : undefined;
   if (special) return special.value;
@@ -30,6 +30,11 @@ export function revive(json: Json, reading: Reading): unknown {
   for (const name in fields)
     if (Object.prototype.hasOwnProperty.call(fields, name)) setField(copy, name, revive(fields[name] as Json, reading));
   return copy;
+}
+
+/** With this callback in `revive`, V8 would allocate its scope for each part of a value. */
+function revivedItems(items: readonly Json[], reading: Reading): unknown[] {
+  return items.map((item) => revive(item, reading));
 }
 
 function specialOf(json: object, reading: Reading): { readonly value: unknown } | undefined {
