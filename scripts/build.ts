@@ -9,6 +9,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rm
 import { dirname, join, posix, relative, sep } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { build, type BuildOptions, type Plugin } from "esbuild";
+import { builtPath, bundleFolder, planSdkBundles } from "./sdk-bundles.js";
 
 const root = join(import.meta.dirname, "..");
 const product = [
@@ -78,17 +79,23 @@ const copied = [
 
 const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
+const sdk = await planSdkBundles(root);
 await Promise.all([
   flags.declarations && declare(),
   transpile(
-    folders.flatMap(sourcesIn).filter((path) => !programs.some(({ entry }) => entry === path)),
+    folders.flatMap(sourcesIn).filter((path) => !sdk.stubs.has(path) && !programs.some(({ entry }) => entry === path)),
     modules,
   ),
+  ...sdk.builds.map((options) => transpile([], { ...options, format: "esm", sourcemap: true })),
   ...programs.map(bundle),
   sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define }, withCopies)),
   ...copied.map(copyPackage),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
+for (const [source, text] of sdk.stubs) {
+  writeIfChanged(join(root, builtPath(source)), Buffer.from(text));
+  rmSync(join(root, `${builtPath(source)}.map`), { force: true });
+}
 for (const outDir of ["dist", "commonjs"])
   writeIfChanged(join(root, outDir, openapi), readFileSync(join(root, openapi)));
 // npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
@@ -225,6 +232,7 @@ function removeOrphans(outDir: string, folder: string): void {
   for (const path of filesIn(`${outDir}/${folder}`)) {
     const name = /^[^/]+\/(.+)\.(d\.ts|js|js\.map)$/.exec(path)?.[1];
     const hasSource = ["ts", "js"].some((ending) => existsSync(join(root, `${name}.${ending}`)));
-    if (name !== undefined && !hasSource && !isChunk(path)) rmSync(join(root, path), { force: true });
+    if (name !== undefined && !hasSource && !isChunk(path) && posix.dirname(path) !== bundleFolder)
+      rmSync(join(root, path), { force: true });
   }
 }

@@ -129,7 +129,9 @@ export function isOwnFile(text: string): boolean {
   return /^((dist|commonjs)[\\/])?(sdk|runs|protocol|src[\\/](testing|host[\\/]worker))[\\/]/.test(rest);
 }
 
+/** @param frame one of this module: its source, its own file in a build, or its bundle */
 function rootOf(frame: Frame | undefined): string | null {
-  const form = /^(.*?[\\/])((dist|commonjs)[\\/])?sdk[\\/]values[\\/]frames\.\w+$/;
+  const form =
+    /^(.*?[\\/])(((dist|commonjs)[\\/])?sdk[\\/]values[\\/]frames\.\w+|dist[\\/]sdk[\\/]bundles[\\/]\w+\.js)$/;
   return (frame && (form.exec(frame.file) ?? form.exec(originOf(frame).file)))?.[1] ?? null;
 }

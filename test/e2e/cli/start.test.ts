@@ -19,3 +19,7 @@ async function filesLoadedBy(specifier: string): Promise<number> {
 test("the command loads few files", async () => {
   expect(await filesLoadedBy(pathToFileURL(builtFile("src/cli/main.js")).href)).toBeLessThan(80);
 });
+
+test.for(["slct/client", "slct/sdk"])("%s loads few files", async (name) => {
+  expect(await filesLoadedBy(name)).toBeLessThan(25);
+});
