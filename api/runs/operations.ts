@@ -22,6 +22,7 @@ import type {
 import type { Polling, Slice, StateQuery, StateRead } from "../../runs/requests/service.js";
 import type { Command, MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
 import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
+import type { State } from "../../select/types.js";
 import { accepted, local, signalOf, submit, type Exchange } from "../exchange.js";
 import { bufferChunks, channelChunks } from "../handlers/channel.js";
 import { ownEarlyInbox } from "../handlers/early-signals.js";
@@ -44,6 +45,8 @@ import { followUp, prepared } from "./writes.js";
 
 /** A larger signal gets an entry of its own. */
 const sharedBytesMax = 16 * 1024;
+/** Each change of a run wakes all requests that watch it, so they watch only for this many changes, and this long. */
+const soonMax = { changes: 4, ms: 1000 } as const;
 
 export class NodeOperations implements Operations {
   readonly #exchange: Exchange;
@@ -137,6 +140,26 @@ export class NodeOperations implements Operations {
       const { record } = await this.#node.chan(pathChan(chan), local);
       return record && channelChunks(record, value);
     });
+  }
+
+  async closedSoon(id: string, chan: string, waitMs: number): ReturnType<NonNullable<NodeApi["closedSoon"]>> {
+    const node = this.#node;
+    const endMs = node.nowMs() + Math.min(waitMs, soonMax.ms);
+    for (let changes = 0, before: State | undefined; ; changes++) {
+      // The state is read first, so that the watch cannot miss the commit that closes the channel.
+      const state = (await node.state(id, local)).record?.state;
+      const closed = await this.#read<ChannelOut>(async () => {
+        const { record } = await node.chan(chan, local);
+        return record?.chan.closed && channelChunks(record, true);
+      });
+      if (closed) return { Value: closed.Value ?? null };
+      if (state === undefined || (before && before.createdAtMs !== state.createdAtMs)) return "deleted";
+      const isBusy = state.status === "pending" || state.lock !== undefined;
+      const leftMs = endMs - node.nowMs();
+      if (!isBusy || leftMs <= 0 || changes === soonMax.changes || state.version === before?.version) return undefined;
+      before = state;
+      await node.watch(id, { after: state.version }, this.#waiting(leftMs));
+    }
   }
 
   async getBuffer(chan: string, { from, limit }: Slice): Promise<BufferOut> {

@@ -53,6 +53,9 @@ export async function ask(service: StateApi, id: string, asking: Asking): Promis
     if (first.Op === caseOps.recv) return replyOf(service, first, { id, name });
     if (first.At < Math.floor(createdAt))
       throw service.error("ended", `An earlier run with the ID ${id} has taken this request. Use a new request ID.`);
+    const closed = await service.closedSoon?.(id, replies, endMs - service.nowMs());
+    if (closed === "deleted") throw await endedForSender(service, id, endedText(id, name));
+    if (closed) return replyOf(service, { Case: 0, Data: closed.Value }, { id, name });
   }
   const result = await selectUntil(service, ends, endMs);
   if (result) return replyOf(service, result, { id, name });
@@ -131,7 +134,7 @@ async function notTaken(service: StateApi, id: string, { name, isBlind }: Asking
 
 async function replyOf(
   service: StateApi,
-  { Case, Data }: ResultOut,
+  { Case, Data }: Pick<ResultOut, "Case" | "Data">,
   { id, name }: { id: string; name: string },
 ): Promise<AskReply> {
   if (Case > 0) throw await endedForSender(service, id, endedText(id, name));

@@ -185,6 +185,13 @@ export interface StateApi extends Operations {
   apart?<T>(work: (service: StateApi) => Promise<T>): Promise<T>;
   /** The offset of the next value of a stream that has at least `known` values. */
   streamLength?(id: string, name: string, known: number): Promise<number>;
+  /**
+   * Waits for the next few commits of a busy run, in case one of them closes the channel. This needs no entry in the log,
+   * and only a node can do it.
+   *
+   * @returns undefined if the channel is still open, and `deleted` if the run is gone
+   */
+  closedSoon?(id: string, chan: string, waitMs: number): Promise<{ readonly Value: Json } | "deleted" | undefined>;
 }
 
 /** Only a node serves tasks over HTTP, and cancels a run ahead. */
