@@ -32,6 +32,14 @@ export async function ownEarlyInbox(api: Api, make: MakeSpec): Promise<void> {
   if (make.owner && isInboxOf(make.owner, make.chan)) await keep(api, make, make.owner);
 }
 
+/** Whether this inbox is made already, and waits for its run. A further signal then only needs {@link ownEarlyInbox}. */
+export async function hasKeeper(node: Node, { chan: id, buffer, owner }: MakeSpec): Promise<boolean> {
+  if (owner === undefined || !isInboxOf(owner, id)) return false;
+  const chan = (await node.chan(id, local)).record?.chan;
+  if (chan?.buffer !== buffer || chan.closed) return false;
+  return chan.owners?.some(({ state }) => state === keeperOf(owner)) ?? false;
+}
+
 /**
  * Whether the write starts a run that has a keeper. Such a write must not wait for a delivery, because retention may
  * delete the keeper meanwhile.
@@ -60,13 +68,15 @@ async function keep({ node, logger }: Api, make: MakeSpec, id: string): Promise<
   // The write has also started the run, so the run itself can own the inbox.
   if (await exists(node, id)) return void (await node.submit({ kind: "make", ...make }));
   const keeper = keeperOf(id);
-  if (await exists(node, keeper)) await renew(node, keeper);
+  const kept = (await node.state(keeper, local)).record?.state;
+  if (kept) await renew(node, keeper);
   else {
     const vars = new TextEncoder().encode(JSON.stringify({ chan: make.chan }));
     await node.submit({ kind: "put", id: keeper, digest: "", selects: [], labels: [keeperLabel], vars });
     logger.warn({ event: "undelivered", run: id }, `a signal waits for the run ${id}, which does not exist`);
   }
-  await node.submit({ kind: "make", ...make, owner: keeper });
+  if (!owners.some(({ state, life }) => state === keeper && life === kept?.life))
+    await node.submit({ kind: "make", ...make, owner: keeper });
   if (await exists(node, id)) await takeOver(node, id);
 }
 

@@ -25,7 +25,7 @@ import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
 import { accepted, local, signalOf, submit, type Exchange } from "../exchange.js";
 import { bufferChunks, channelChunks } from "../handlers/channel.js";
-import { ownEarlyInbox } from "../handlers/early-signals.js";
+import { hasKeeper, ownEarlyInbox } from "../handlers/early-signals.js";
 import { checkedStateQuery, pageChunks } from "../handlers/search.js";
 import { wakeForSignal } from "../handlers/sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
@@ -181,9 +181,8 @@ export class NodeOperations implements Operations {
 
   async makeChannel(make: MakeBody): Promise<unknown> {
     const spec = parseMakes([make])?.[0] as MakeSpec;
-    const response = await this.#submit({ kind: "make", ...spec });
-    await ownEarlyInbox(this.#exchange.api, spec);
-    return response;
+    if (!(await hasKeeper(this.#node, spec))) await this.#submit({ kind: "make", ...spec });
+    return ownEarlyInbox(this.#exchange.api, spec);
   }
 
   async closeChannel(chan: string, value: Json, given: Conditions = {}): Promise<unknown> {

@@ -71,6 +71,10 @@ test("a request ends at once if its run is deleted during the step", async () =>
   expect(await asked).toMatchObject({ code: "ended" });
 });
 
+test("a further signal for a missing run takes one entry, and two that restart its retention time", async () => {
+  expect(await entriesOf(() => cluster.client.run("desk/late").tell("note", 1, { ahead: true }))).toBe(3);
+});
+
 test("a message to an object takes its start, a poll, a commit of the object and two of its own", async () => {
   const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { add: (o) => ++o.state } });
   quietWorker({ workflows: [...counter.workflows] });
