@@ -91,9 +91,11 @@ export function onlyReceive(operation: Operation): CaseShape["Chan"] {
   return only?.Op === caseOps.recv && other === undefined ? only.Chan : undefined;
 }
 
-export function namesChannel(operation: Operation, chan: string): boolean {
-  if ("cases" in operation) return operation.cases.some(({ Chan }) => Chan === chan);
-  return "chan" in operation && operation.chan === chan;
+/** The channels that an operation names. */
+export function channelsOf(operation: Operation | undefined): unknown[] {
+  if (operation === undefined) return [];
+  if ("cases" in operation) return operation.cases.map(({ Chan }) => Chan);
+  return "chan" in operation ? [operation.chan] : [];
 }
 
 /** The position of an operation in the code, which is its name without the numbers of iterations. */

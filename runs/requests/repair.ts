@@ -113,19 +113,28 @@ export function withRepairedRun(
   return withRun(service, id, tried, { holder: true });
 }
 
-/** One repair reads or changes at most this many runs at the same time. */
-const parallelMax = 16;
+/** One repair reads or changes at most this many runs at the same time. Their writes share the syncs of the log. */
+const parallelMax = 64;
 
-/** Does the work for each item, a few at a time, and each with memory of its own. */
+/**
+ * Does the work for each item, some at a time, and each with memory of its own. No work is left under way after an error.
+ * @param work gets its share of `width`, for the items below its own one
+ * @throws the error of the first item that has one
+ */
 export async function inGroups<Item, T>(
   service: StateApi,
   items: readonly Item[],
-  work: (own: StateApi, item: Item) => Promise<T>,
+  work: (own: StateApi, item: Item, width: number) => Promise<T>,
+  width = parallelMax,
 ): Promise<T[]> {
   const results: T[] = [];
-  for (let at = 0; at < items.length; at += parallelMax) {
-    const some = items.slice(at, at + parallelMax);
-    results.push(...(await Promise.all(some.map((item) => apart(service, (own) => work(own, item))))));
+  for (let at = 0; at < items.length; at += width) {
+    const some = items.slice(at, at + width);
+    const share = Math.floor(width / some.length);
+    for (const end of await Promise.allSettled(some.map((item) => apart(service, (own) => work(own, item, share))))) {
+      if (end.status === "rejected") throw end.reason;
+      results.push(end.value);
+    }
   }
   return results;
 }

@@ -9,7 +9,7 @@ import { unpackRetries } from "../format/failed-steps.js";
 import { closedChannelOf, errorOf, writeStepNotes } from "../format/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { labelOf, nameIn, stepNameIn } from "../format/operation.js";
-import { isAwaitedIn, unfinishedIn } from "./rewind/children.js";
+import { awaitedIn, unfinishedIn } from "./rewind/children.js";
 import { abortedAgain } from "./rewind/dropped-work.js";
 import { behindCompensation, type Rewind } from "./rewind/rewind.js";
 import { skippable } from "./skip.js";
@@ -66,7 +66,8 @@ export function failedTargets(plan: Rewind): Target[] {
   // A run owes the unfinished calls of its compensations, even if the code has not awaited them.
   const continued = way === "compensate" ? behindCompensation(journal) : journal;
   const unfinished = way === "repeat" ? [] : unfinishedIn(data.seed, continued);
-  const open = unfinished.filter(({ id, isTask }) => isTask && !failed.has(id) && !isAwaitedIn(journal, id));
+  const awaited = awaitedIn(journal);
+  const open = unfinished.filter(({ id, isTask }) => isTask && !failed.has(id) && !awaited.has(id));
   return [
     ...[...steps, ...skippable(plan)].map((step): Target => ({ ...step, status: "failed" })),
     ...aborted.map(({ op, is }): Target => ({ op, is, status: "cancelled" })),

@@ -14,7 +14,7 @@ import {
   type LoopFrame,
   type Received,
 } from "../../format/run.js";
-import { isAwaitedIn, unfinishedIn } from "./children.js";
+import { awaitedIn, unfinishedIn } from "./children.js";
 import type { Rewind } from "./rewind.js";
 import { receivedByLoops, withFailedIterations } from "./values.js";
 
@@ -128,7 +128,8 @@ export function overtakesRetry(plan: Rewind): boolean {
   const { retried, journal, seed } = plan.data;
   if (plan.way !== "repeat" || retried === undefined || retried.keys === retried.round) return false;
   const isSince = ({ op, t = Infinity, ms = 0 }: JournalEntry) => isOperation(op) && t + ms >= retried.at;
-  const awaitsChild = unfinishedIn(seed, journal).some(({ id }) => isAwaitedIn(plan.open, id));
+  const awaited = awaitedIn(plan.open);
+  const awaitsChild = unfinishedIn(seed, journal).some(({ id }) => awaited.has(id));
   const { status } = plan.view;
   const hasEndedByItself =
     status === "completed" || (status === "failed" && journal.every(({ op }) => op !== cancelSelect));

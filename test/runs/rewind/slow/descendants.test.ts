@@ -461,3 +461,18 @@ describe("a child that a repair deletes", () => {
     expect(await outputOf()).toMatchObject({ Status: "paused", why });
   });
 });
+
+test("a retry of a tree with more children than it continues at once repeats each failed step once", async () => {
+  const all = async (calls: PromiseLike<unknown>[]) => {
+    const failure = (await Promise.allSettled(calls)).find((end) => end.status === "rejected");
+    if (failure) throw failure.reason;
+    return calls.length;
+  };
+  const many = (count: number, call: () => PromiseLike<unknown>) => all(Array.from({ length: count }, call));
+  const leaf = childOf("leaf", (p) => effect(p, "pack").then(() => fragile(p)));
+  const branch = childOf("branch", (p) => many(2, () => p.call(leaf, null)));
+  await begin((p) => many(70, () => p.call(branch, null)), { workflows: [branch, leaf] });
+  await repair(() => client.run(id).retry());
+  expect(await outputOf()).toBe(70);
+  expect(["pack", "ship"].map((name) => did.filter((one) => one === name).length)).toEqual([140, 140]);
+});
