@@ -36,8 +36,8 @@ export interface WorkflowLoad {
 
 const callsAtOnce = 64;
 
-export const oneStep: WorkflowLoad = { label: "W1", name: "one step", aim: 3, ...steps(1), unit: "run" };
-export const tenSteps: WorkflowLoad = { label: "W2", name: "ten steps", aim: 2.5, ...steps(10) };
+export const oneStep: WorkflowLoad = { label: "W1", name: "one step", aim: 4, ...steps(1), unit: "run" };
+export const tenSteps: WorkflowLoad = { label: "W2", name: "ten steps", aim: 3, ...steps(10) };
 
 export const orders: WorkflowLoad = {
   label: "W11",
@@ -52,12 +52,12 @@ export const orders: WorkflowLoad = {
 export const workflowLoads: readonly WorkflowLoad[] = [
   oneStep,
   tenSteps,
-  { label: "W3", name: "single run", aim: 1.2, atATime: 1, ...steps(10) },
+  { label: "W3", name: "single run", aim: 2, atATime: 1, ...steps(10) },
   { label: "W4", name: "signal", aim: 3, unit: "run", unitsPerRun: 1, run: signalled },
-  { label: "W5", name: "children", aim: 2, atATime: 1, unit: "child", unitsPerRun: 100, run: fanOut(100) },
-  { label: "W6", name: "long run", aim: 1.2, atATime: 1, ...steps(2000), warmup: chain(200) },
+  { label: "W5", name: "children", aim: 2.5, atATime: 1, unit: "child", unitsPerRun: 100, run: fanOut(100) },
+  { label: "W6", name: "long run", aim: 1.6, atATime: 1, ...steps(2000), warmup: chain(200) },
   {
-    ...{ label: "W7", name: "children in turn", aim: 1.5, atATime: 1, unit: "child", unitsPerRun: 200 },
+    ...{ label: "W7", name: "children in turn", aim: 2.5, atATime: 1, unit: "child", unitsPerRun: 200 },
     run: inPages("inTurn", 200, childPageLength),
   },
   {
@@ -76,7 +76,7 @@ export const workflowLoads: readonly WorkflowLoad[] = [
   {
     label: "W10",
     name: "large steps",
-    aim: 1,
+    aim: 2,
     unit: "step",
     unitsPerRun: 10,
     run: inPages("paged", 10, stepPageLength),
