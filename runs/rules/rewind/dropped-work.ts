@@ -16,7 +16,7 @@ import {
 } from "../../format/run.js";
 import { awaitedIn, unfinishedIn } from "./children.js";
 import type { Rewind } from "./rewind.js";
-import { receivedByLoops, withFailedIterations } from "./values.js";
+import { failedIn, receivedByLoops, withFailedIterations } from "./values.js";
 
 /** The steps that the code has aborted after they had begun, and that it now asks for again. */
 export function abortedAgain({ data, journal, aside, way }: Rewind): AbortedStep[] {
@@ -167,9 +167,10 @@ export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
 
 /** The frames of the failed loops that the plan has replaced with their last iterations. */
 function reenteredLoops({ data, journal, removed, compensating }: Rewind): Record<string, LoopFrame> {
+  if (!data.journal.some(failedIn)) return {};
   const whole = new Set(withFailedIterations([...journal, ...removed, ...compensating]).map(({ op }) => op));
   const frames = withFailedIterations(data.journal).flatMap((entry) => {
-    const failed = readAs(entry, "loop")?.failedIteration;
+    const failed = failedIn(entry);
     return failed && !whole.has(entry.op) ? Object.entries({ [entry.op]: failed.frame, ...failed.loops }) : [];
   });
   return Object.fromEntries(frames);

@@ -45,10 +45,13 @@ export function firstSentBack(entries: readonly JournalEntry[], later: readonly 
 
 /** The entries, with those of the iterations in which loops have failed. */
 export function withFailedIterations(entries: readonly JournalEntry[]): JournalEntry[] {
-  return entries.flatMap((entry) => [entry, ...withFailedIterations(failedIn(entry)?.journal ?? [])]);
+  return entries.flatMap((entry) => {
+    const failed = failedIn(entry);
+    return failed ? [entry, ...withFailedIterations(failed.journal)] : entry;
+  });
 }
 
-function failedIn(entry: JournalEntry): FailedIteration | undefined {
+export function failedIn(entry: JournalEntry): FailedIteration | undefined {
   return readAs(entry, "loop")?.failedIteration;
 }
 
