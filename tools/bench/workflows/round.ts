@@ -14,6 +14,7 @@ export async function measureRound(
   { seconds, connections }: { readonly seconds: number; readonly connections: number },
 ): Promise<Round> {
   const before = await totals(engine);
+  const nodesBefore = engine.nodePids.map(treeCpuSeconds);
   const timesMs: number[] = [];
   const beganMs = performance.now();
   await repeat(engine, load.atATime ?? connections, async () => {
@@ -24,6 +25,7 @@ export async function measureRound(
   });
   const msPerRun = load.atATime === 1 ? median(timesMs) : (performance.now() - beganMs) / timesMs.length;
   const after = await totals(engine);
+  const ofNodes = engine.nodePids.map((pid, at) => treeCpuSeconds(pid) - (nodesBefore[at] ?? NaN));
   if (after.syncs !== undefined && after.syncs === before.syncs)
     throw new Error(`${timesMs.length} runs have ended without one synced write`);
   const units = timesMs.length * load.unitsPerRun;
@@ -31,6 +33,7 @@ export async function measureRound(
     perSecond: (load.unitsPerRun * 1000) / msPerRun,
     p50Ms: median(timesMs),
     p99Ms: percentile(timesMs, 0.99),
+    busiestNodeCpuMs: (Math.max(...ofNodes) * 1000) / units,
     ...Object.fromEntries(
       Object.entries(after).map(([name, total]) => [name, (total - (before[name] ?? NaN)) / units]),
     ),
