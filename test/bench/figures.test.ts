@@ -17,8 +17,8 @@ describe("targets", () => {
       .find(([first]) => first === id) ?? [];
 
   test.each([
-    [3.004, "met"],
-    [2.1, "missed by 30 %"],
+    [4.004, "met"],
+    [2.8, "missed by 30 %"],
   ])("with a ratio: %d is %s", (ratio, verdict) => {
     const figure = of("workflows", "W1 one step, c=64, 3 nodes", { ratio, peerPerSecond: 1043.4 });
     expect(row("W1, 3 nodes", [figure]).slice(3)).toEqual([
@@ -52,7 +52,7 @@ describe("targets", () => {
   test("of workflows are judged only with a peer", () => {
     const rows = (values: Figure["values"]) => judgedRows([of("workflows", "W1 one step, c=64, 3 nodes", values)]);
     expect(rows({ perSecond: 200 })).toEqual([]);
-    expect(rows({ ratio: 2.4, peerPerSecond: 100 })).toEqual([expect.stringMatching(/W1, 3 nodes.*missed by 20 %/)]);
+    expect(rows({ ratio: 3.2, peerPerSecond: 100 })).toEqual([expect.stringMatching(/W1, 3 nodes.*missed by 20 %/)]);
   });
 });
 
