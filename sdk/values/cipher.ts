@@ -48,10 +48,11 @@ function nodeCipher(key: Uint8Array): Cipher | undefined {
   return { encode: (text) => Promise.resolve(text).then(seal), decode: (bytes) => Promise.resolve(bytes).then(open) };
 }
 
-export function webCipher(key: Uint8Array<ArrayBuffer>): Cipher {
+export function webCipher(key: Uint8Array): Cipher {
   const name = "AES-GCM";
   let imported: ReturnType<typeof crypto.subtle.importKey> | undefined;
-  const cryptoKey = () => (imported ??= crypto.subtle.importKey("raw", key, name, false, ["encrypt", "decrypt"]));
+  const cryptoKey = () =>
+    (imported ??= crypto.subtle.importKey("raw", new Uint8Array(key), name, false, ["encrypt", "decrypt"]));
   return {
     async encode(text) {
       const iv = newIv();
