@@ -208,6 +208,7 @@ function createSettings(
     isCaughtUp: () => members.catchUp.done,
     mark: () => seedOf(store),
     others: () => members.board.others(),
+    isAlone: () => rooms.raft.configuration.members.every(({ id }) => id === config.id),
     onWritten: () => members.board.tellAll(),
     alarms: health.alarms,
   });

@@ -9,7 +9,7 @@ import type { ObjectStore } from "../object-store/store.js";
 import { Proof, type ProofParts } from "./proof.js";
 import type { Stores } from "./stores.js";
 
-export interface AgreementParts extends Pick<ProofParts, "clusterId" | "self" | "onWritten"> {
+export interface AgreementParts extends Pick<ProofParts, "clusterId" | "self" | "isAlone" | "onWritten"> {
   readonly mark: () => string;
   /** The last status of each other member that responds. */
   readonly others: () => readonly Pick<NodeStatus, "id" | "settings">[];

@@ -15,6 +15,8 @@ export interface ProofParts {
   readonly mark: string;
   readonly self: NodeId;
   readonly time: Pick<Time, "nowMs">;
+  /** The cluster has no other member. */
+  readonly isAlone: () => boolean;
   /** This node has a new proof or verdict to tell. */
   readonly onWritten: () => void;
 }
@@ -42,6 +44,7 @@ export class Proof {
   readonly #urlHash: string;
   readonly #stop = new AbortController();
   readonly #seen = new Map<NodeId, Seen>();
+  readonly #sinceMs: number;
   #own = "";
   #ownDueMs = -Infinity;
   #dueMs = -Infinity;
@@ -49,6 +52,7 @@ export class Proof {
 
   constructor(parts: ProofParts) {
     this.#parts = parts;
+    this.#sinceMs = parts.time.nowMs();
     this.#urlHash = createHash("sha256").update(parts.store.url).digest("hex").slice(0, 8);
   }
 
@@ -74,6 +78,8 @@ export class Proof {
 
   get hasUnchecked(): boolean {
     const sinceMsMin = this.#parts.time.nowMs() - uncheckedMsMax;
+    // A node that has just started can be ready before it has the status of any member.
+    if (this.#seen.size === 0) return !this.#parts.isAlone() && this.#sinceMs > sinceMsMin;
     const isJudged = (one: Seen) =>
       isMissed(one) ||
       (one.isFound && [true, false].some((isFound) => one.verdicts.includes(verdictOf(this.#own, isFound))));

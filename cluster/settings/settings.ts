@@ -14,7 +14,10 @@ import { Agreement, textLengthMax, type AgreementParts } from "./agreement.js";
 import { claimsOf, differencesOf, type Changes, type Claimant } from "./rules.js";
 import { StoreOpener, type StoreAccess, type Stores } from "./stores.js";
 
-export interface ClusterSettingsParts extends Pick<AgreementParts, "mark" | "others" | "alarms" | "onWritten"> {
+export interface ClusterSettingsParts extends Pick<
+  AgreementParts,
+  "mark" | "others" | "isAlone" | "alarms" | "onWritten"
+> {
   readonly context: Pick<ReplicaContext, "environment" | "submit" | "onError">;
   readonly config: NodeConfig;
   readonly store: Pick<Store, "get">;
@@ -103,6 +106,7 @@ export class ClusterSettings {
     this.#isSettled = stored !== undefined && Object.keys(this.#claimsOn(stored)).length === 0;
     if (!this.#isSettled) return;
     this.#stores = this.#opener?.storesOf(this.current);
+    this.agreement.tick(this.#stores);
     if (this.#hasCaughtUp) this.#judge();
   }
 
