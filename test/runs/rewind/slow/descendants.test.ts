@@ -1,6 +1,6 @@
 /** What a rewind does with the runs that its journal does not show, and with the signals from and to its children. */
 import { describe, expect, test } from "vitest";
-import { encrypted, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -475,4 +475,20 @@ test("a retry of a tree with more children than it continues at once repeats eac
   await repair(() => client.run(id).retry());
   expect(await outputOf()).toBe(70);
   expect(["pack", "ship"].map((name) => did.filter((one) => one === name).length)).toEqual([140, 140]);
+});
+
+test("a retry that is repeated after it has reached only a child does not retry the next failure of that child", async () => {
+  const leaf = childOf("leaf", (p) =>
+    p.step("pay", () => {
+      did.push("pay");
+      throw new Failure("down");
+    }),
+  );
+  await begin((p) => p.call(leaf, null, { id: "1" }), { workflows: [leaf] });
+  await repair(() => client.run("leaf/1").retry({ requestId: "once" }));
+  await repair(() => client.run(id).retry({ requestId: "once" }));
+  expect(did).toEqual(["pay", "pay"]);
+  await repair(() => client.run(id).retry({ requestId: "again" }));
+  await repair(() => client.run("leaf/1").retry({ requestId: "again" }));
+  expect(did).toEqual(["pay", "pay", "pay"]);
 });
