@@ -105,9 +105,9 @@ async function apply(shell: Shell, action: Action, id: string, options: Options)
     case "terminate":
       return client.run(id).terminate(options.reason, once);
     case "retry":
-      return client.run(id).retry(detailsOf(shell, options));
+      return client.run(id).retry({ ...detailsOf(shell, options), ...(await shell.patient()) });
     case "resume":
-      return client.run(id).resume(detailsOf(shell, options));
+      return client.run(id).resume({ ...detailsOf(shell, options), ...(await shell.patient()) });
   }
 }
 
@@ -122,7 +122,7 @@ async function previewOne(shell: Shell, action: Action, id: string, options: Opt
   if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
   if (action === "cancel") await warnOfChildren(shell, run);
   if (action !== "retry" && action !== "resume") return report(shell, action, id, true);
-  const details = detailsOf(shell, options);
+  const details = { ...detailsOf(shell, options), ...(await shell.patient()) };
   const asked = action === "retry" ? client.previewRetry(id, details) : client.previewResume(id, details);
   const plan = await asked.catch(ignoring("not_failed", "ended"));
   if (plan === undefined || plan.Resumed === false) return reportUnchanged(shell, action, run, options);

@@ -73,9 +73,10 @@ export function addFork(run: Command): void {
     .addOption(ifPlanOption())
     .action(
       act(async (shell, original, flags) => {
-        const { client, out, signal } = shell;
+        const { client, out } = shell;
         const { from, id = crypto.randomUUID(), codeVersion: version, force, ifPlan } = flags;
-        const options = present({ id, signal, from: from || undefined, version: version || undefined, force });
+        const own = present({ id, from: from || undefined, version: version || undefined, force });
+        const options = { ...own, ...(await shell.patient()) };
         if (flags.dryRun) {
           const plan = await client.previewFork(original, options);
           return showRepair(shell, plan, forkText(plan, { id: original, from }));
@@ -133,7 +134,7 @@ async function repair(
   textOf: (done: RetryOut) => string,
   call: (options: SettleOptions) => Promise<RetryOut>,
 ): Promise<void> {
-  const options = { signal: shell.signal, ...(reason && { reason }), ...present({ force, accept, ifPlan }) };
+  const options = { ...(await shell.patient()), ...(reason && { reason }), ...present({ force, accept, ifPlan }) };
   const done = await (dryRun
     ? call({ ...options, dryRun })
     : repeatable(option("request-id", requestId), (onUnknown) => call({ ...options, requestId, onUnknown })));

@@ -1,6 +1,6 @@
 /** What the command tells about runs in a test cluster. */
 import { Readable } from "node:stream";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Fetch } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
@@ -180,4 +180,20 @@ test("steps that wait for their limit are shown as waiting steps, and their hold
   expect(second).toContain("its holders include index/1 (running)\n");
   expect(shown).toMatch(/ask3 +waiting.*\n +Waits for the concurrency limit model.*\n.*ask4 +waiting/);
   expect(shown).not.toContain("slct.limit");
+});
+
+test.for(["retry", "retry --dry-run", "reset --from start", "fork"])("run %s waits for a slow repair", async (verb) => {
+  const failing = workflow("failing", { version: 1 }, () => Promise.reject(new Failure("down")));
+  quietWorker({ workflows: [failing] });
+  await cluster.client.start(failing, null, { id: "1" });
+  await cluster.advance("1s");
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const fetch: Fetch = (url, init) => {
+    if (init.method === "POST") vi.advanceTimersByTime(60_000);
+    init.signal?.throwIfAborted();
+    return cluster.fetch(url, init);
+  };
+  const args = ["run", ...verb.split(" "), "failing/1"];
+  expect(await invoke(args, { fetch, env: { SLCT_ENDPOINTS: "http://memory" } })).toMatchObject({ code: 0 });
 });
