@@ -44,7 +44,7 @@ export const systemClock: Clock = {
   after: (ms, run) => {
     let timer: ReturnType<typeof setTimeout>;
     const set = (left: number) => {
-      timer = left > legMs ? setTimeout(() => set(left - legMs), legMs) : setTimeout(run, left);
+      timer = left > legMs ? setTimeout(() => set(left - legMs), legMs) : setTimeout(run, Math.max(left, 0));
     };
     set(ms);
     return () => clearTimeout(timer);
