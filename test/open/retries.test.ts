@@ -75,3 +75,17 @@ test.fails("The child of a retried run waits until its caller has a place at its
   await attempt(client.changeRuns("retry", { type: "order" }));
   rule(count("ship")).toBe(1);
 });
+
+test.fails("A retry repeats the children that have failed side by side, in whatever order they did.", async () => {
+  const child = workflow("child", { version: 1 }, (p, ms: number) => p.sleep(ms).then(() => fragile(p, "pay")));
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const ends = await Promise.allSettled([3000, 2000, 1000].map((ms) => p.call(child, ms)));
+    for (const end of ends) if (end.status === "rejected") throw end.reason;
+  });
+  work(order, child);
+  const run = await client.start(order, null);
+  await cluster.advance("1m");
+  outside.isDown = false;
+  expect(await attempt(run.retry())).toBe(true);
+  rule(count("pay")).toBe(3);
+});
