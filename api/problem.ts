@@ -4,9 +4,9 @@
 import { SlctError, type ErrorCode } from "../protocol/errors.js";
 import type { Refusal } from "../select/outcome.js";
 import type { Result } from "../select/types.js";
-import type { ProblemOut } from "../protocol/responses.js";
+import type { ProblemOut } from "../protocol/http/responses.js";
 import { problems } from "./error-table.js";
-import { joinChunks } from "./wire/json-writer.js";
+import { joinChunks } from "./wire/json/writer.js";
 import { resultChunks } from "./wire/responses.js";
 
 /** The detail of an error that holds a {@link Result} of the engine instead of JSON. */

@@ -1,7 +1,7 @@
 /**
- * The configuration of a node. src/node/config.ts parses and checks it.
+ * The configuration of a node. src/node/config/config.ts parses and checks it.
  */
-import type { SettingKey } from "../protocol/config.js";
+import type { SettingKey } from "../protocol/http/config.js";
 import type { NodeId, Address, RaftOptions } from "../raft/types.js";
 import type { Settings } from "../select/types.js";
 

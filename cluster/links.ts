@@ -4,7 +4,7 @@
  */
 import type { Address, Index, Message, NodeId, Role, Term } from "../raft/types.js";
 import type { ErrorCode } from "../protocol/errors.js";
-import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../protocol/http/worker-heartbeat.js";
 
 /**
  * Links to the other members. `send` never waits and never throws. If a link is down or its queue is full, the frame is lost: Raft repeats

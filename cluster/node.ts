@@ -3,17 +3,17 @@
  * production.
  */
 import type { Download, Upload } from "./object-store/store.js";
-import type { ConfigBody, ConfigChangedOut, ConfigOut } from "../protocol/config.js";
+import type { ConfigBody, ConfigChangedOut, ConfigOut } from "../protocol/http/config.js";
 import type { Key, SweepOut } from "../protocol/large-values.js";
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
-import type * as out from "../protocol/inspection.js";
-import type { QueuesOut, WorkersOut, RunProblemOut } from "../protocol/runs.js";
-import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
+import type * as out from "../protocol/http/inspection.js";
+import type { QueuesOut, WorkersOut, RunProblemOut } from "../protocol/http/runs.js";
+import type { WorkerHeartbeat } from "../protocol/http/worker-heartbeat.js";
 import type { EngineResponse, ResponseOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
-import type { HoldOut } from "../protocol/holds.js";
+import type { HoldOut } from "../protocol/http/holds.js";
 import type { Restore } from "../select/restore.js";
 
 export interface Node {

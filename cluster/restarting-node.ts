@@ -8,7 +8,7 @@ import { SlctError } from "../protocol/errors.js";
 import { newestVersion, oldestVersion } from "../protocol/frozen/versions.js";
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { Command } from "../select/command.js";
-import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../protocol/http/worker-heartbeat.js";
 import { keys } from "../select/keys.js";
 import type { ResponseOf } from "../select/outcome.js";
 import type { Meta, Ref } from "../select/types.js";

@@ -1,8 +1,8 @@
 /** The frame of the console: the side bar, the state of the connection, and the view that the address names. */
 import { render, type ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/hooks";
-import { holdText } from "../protocol/holds.js";
-import type { TokenOut } from "../protocol/inspection.js";
+import { holdText } from "../protocol/http/holds.js";
+import type { TokenOut } from "../protocol/http/inspection.js";
 import { pace, refresh, useLive, type Get } from "./data/live.js";
 import { route } from "./data/route.js";
 import { client, logIndex, needsSignIn, rights, scopes, signIn } from "./data/session.js";

@@ -1,7 +1,7 @@
 /**
  * Workers up to 0.3.0 set no label when a compensation has failed. They leave only a phrase in the error of the run.
  */
-import { compensatingText } from "../runs/format/owed.js";
+import { compensatingText } from "../runs/format/repairs/owed.js";
 import type { Status } from "../select/types.js";
 
 export function mayHaveFailedCompensation(status: Status, error: string | undefined): boolean {

@@ -10,7 +10,7 @@
  */
 import { labelsMax, markLabel } from "../protocol/labels.js";
 import { isDoneData } from "../runs/format/format.js";
-import { compensatingText, owedBy } from "../runs/format/owed.js";
+import { compensatingText, owedBy } from "../runs/format/repairs/owed.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
 import { dataOf } from "../select/states/data.js";

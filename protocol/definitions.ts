@@ -2,14 +2,14 @@
  * What the cluster knows of a workflow or an activity: its timeout, its priority and its limits. Workers declare such a
  * definition, and a start without code reads it. All definitions of one type are in one state.
  */
-import type { Json } from "./responses.js";
+import type { Json } from "./http/responses.js";
 import { isForm, plainView } from "./forms.js";
 import { isOpaque } from "./large-values.js";
 import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
 import { countMax, parseBound } from "./limits.js";
 import { namespaceOf, partOf } from "./frozen/names.js";
 import { replacedIn } from "./names.js";
-import type { RunNeed } from "./requests.js";
+import type { RunNeed } from "./http/requests.js";
 import { isOlder } from "./serves.js";
 
 /** One version of a workflow, or one activity of a queue. */
@@ -92,7 +92,7 @@ export interface StoredDefinitions {
   readonly declarers?: readonly Declarers[] | undefined;
 }
 
-/** The workers that have declared the limits of one definition: see runs/requests/declarers.ts. */
+/** The workers that have declared the limits of one definition: see runs/requests/limits/declarers.ts. */
 export interface Declarers extends DefinitionName {
   /** Fingerprints of the limits that the definition has had before. */
   readonly replaced: readonly string[];

@@ -5,7 +5,7 @@
  * forms for bytes and references, which every reader knows.
  */
 import { hasForm, isBytes, isEscaped, isOpaque, type Escaped } from "./large-values.js";
-import type { Json } from "./responses.js";
+import type { Json } from "./http/responses.js";
 
 /** `value` may have forms itself. A form may have further fields. */
 export type Form = { readonly $slct: string; readonly value: Json; readonly [field: string]: Json };

@@ -4,7 +4,7 @@
  * A large value goes to the store of the nodes, and the log gets a {@link Reference} in its place. Only the user's value
  * is replaced, so nodes can still read, retry and fork the run around it.
  */
-import type { Json } from "./responses.js";
+import type { Json } from "./http/responses.js";
 import { encodedMark, isEncodedValue } from "./encoded-values.js";
 
 /** A value of more bytes goes to the store, if the nodes have one. */
@@ -174,7 +174,7 @@ export interface ValueCountOut {
 
 /**
  * Gives the value that takes the place of `value`.
- * @param isLoopState later entries of the journal may store changes of it (runs/format/spill.ts)
+ * @param isLoopState later entries of the journal may store changes of it (runs/format/values/spill.ts)
  */
 export type Replace = (value: Json, isLoopState: boolean) => Json;
 

@@ -69,12 +69,12 @@ export const scheduleName = "slct.schedule";
 
 // ------------------------------------------------------------------------------------------------------ their channels
 
-/** This channel is closed with the record of the run's repairs: see runs/format/repair.ts. */
+/** This channel is closed with the record of the run's repairs: see runs/format/repairs/repair.ts. */
 export function repairsChannel(id: string): string {
   return `${id}/~repairs`;
 }
 
-/** The buffer of this channel names the forks of the run: see runs/format/forks.ts. */
+/** The buffer of this channel names the forks of the run: see runs/format/repairs/forks.ts. */
 export function forksChannel(id: string): string {
   return `${id}/~forks`;
 }

@@ -3,7 +3,7 @@
  * list only explains why a run waits. The service delivers runs without looking at it.
  */
 import { typeOf } from "./names.js";
-import type { WorkerOut } from "./runs.js";
+import type { WorkerOut } from "./http/runs.js";
 
 /** The parameter `serves` has at most this many characters. */
 export const servesLengthMax = 1024;

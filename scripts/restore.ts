@@ -4,12 +4,12 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { releaseCommand } from "../protocol/holds.js";
-import { readContents } from "../cluster/backup-contents.js";
+import { releaseCommand } from "../protocol/http/holds.js";
+import { readContents } from "../cluster/backup/offline/contents.js";
 import { checkUnused } from "../cluster/snapshots/restore.js";
-import { options } from "../src/node/options.js";
-import { sourcesOfFile } from "../src/cli/backup-values.js";
-import { described, restoreWithValues } from "../src/cli/backups.js";
+import { options } from "../src/node/config/options.js";
+import { sourcesOfFile } from "../src/cli/backup/values.js";
+import { described, restoreWithValues } from "../src/cli/backup/backups.js";
 import { createCluster, type ClusterFile, type Wanted } from "../src/cli/local/cluster-file.js";
 import { membersOf } from "../src/cli/local/node-process.js";
 

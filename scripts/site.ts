@@ -17,7 +17,7 @@ The variable SITE_BASE has the path below which you will publish the site, such 
 `;
 const { values: flags } = parseFlags(usage, { options: { serve: { type: "boolean" } } });
 
-const siteDir = join(projectDir, "site");
+const siteDir = join(projectDir, "tools/site");
 const pagesDir = join(siteDir, "pages");
 const read = (path: string) => readFileSync(join(projectDir, path), "utf8");
 

@@ -1,28 +1,28 @@
 /**
  * `slct/client`: a typed client of the service. It needs nothing but `fetch`, and is faster with `node:http`.
  */
-import { Histories } from "./values/histories.js";
-import { pageReader } from "./client/histories.js";
-import { tokenNameOf, withAccess, type Access } from "./client/access.js";
-import { channelCalls, type ChannelCalls } from "./client/channels.js";
+import { Histories } from "./values/stored/histories.js";
+import { pageReader } from "./client/runs/histories.js";
+import { tokenNameOf, withAccess, type Access } from "./client/runs/access.js";
+import { channelCalls, type ChannelCalls } from "./client/states/channels.js";
 import { checkOptions } from "./values/options.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
-import { codecList, type Codec, type Codecs } from "./values/codec.js";
-import { eventCalls, type EventCalls } from "./client/events.js";
-import { handleCalls, type HandleCalls } from "./client/handles.js";
+import { codecList, type Codec, type Codecs } from "./values/codecs/codec.js";
+import { eventCalls, type EventCalls } from "./client/states/events.js";
+import { handleCalls, type HandleCalls } from "./client/runs/handles.js";
 import type { ClientInterceptor } from "./values/intercept.js";
 import { holdCalls, type HoldCalls } from "./client/holds.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
-import { workflowCalls, type WorkflowCalls } from "./client/workflows.js";
-import { randomHex, Requester } from "./client/request.js";
+import { workflowCalls, type WorkflowCalls } from "./client/runs/workflows.js";
+import { randomHex, Requester } from "./client/http/request.js";
 import { largeValueCalls, valueStoreOver, type LargeValueCalls } from "./client/large-values.js";
-import { limitCalls, type LimitCalls } from "./client/limits.js";
-import { runCalls, type RunCalls } from "./client/runs.js";
-import { stateCalls, type StateCalls } from "./client/states.js";
-import { takeCalls, type TakeCalls } from "./client/takes.js";
-import { withTarget } from "./client/target.js";
-import { Transport, type TransportOptions } from "./client/transport.js";
+import { limitCalls, type LimitCalls } from "./client/runs/limits.js";
+import { runCalls, type RunCalls } from "./client/runs/runs.js";
+import { stateCalls, type StateCalls } from "./client/states/states.js";
+import { takeCalls, type TakeCalls } from "./client/states/takes.js";
+import { withTarget } from "./client/http/target.js";
+import { Transport, type TransportOptions } from "./client/http/transport.js";
 
 export { after, at, otherwise, recv, send } from "./values/cases.js";
 export type {
@@ -38,9 +38,9 @@ export type {
 } from "./values/cases.js";
 export { take } from "./values/take.js";
 export type { Need, Place, Taken } from "./values/take.js";
-export type { PutLimitOptions, TakeOptions } from "./client/takes.js";
-export { registerForm } from "./values/classes.js";
-export type { ClassForm, RegisteredClasses, Restored } from "./values/classes.js";
+export type { PutLimitOptions, TakeOptions } from "./client/states/takes.js";
+export { registerForm } from "./values/stored/classes.js";
+export type { ClassForm, RegisteredClasses, Restored } from "./values/stored/classes.js";
 export { channel } from "./values/channel.js";
 export type {
   Channel,
@@ -52,19 +52,25 @@ export type {
   SchemaResult,
   StandardSchema,
 } from "./values/channel.js";
-export type { AnyChannel, CloseOptions, ListChannelsOptions, SelectOptions, WaitOptions } from "./client/channels.js";
+export type {
+  AnyChannel,
+  CloseOptions,
+  ListChannelsOptions,
+  SelectOptions,
+  WaitOptions,
+} from "./client/states/channels.js";
 export { systemClock } from "./client/clock.js";
 export type { Clock } from "./client/clock.js";
-export { encrypted, packed } from "./values/codec.js";
-export type { Codec, Codecs, EncryptionOptions } from "./values/codec.js";
+export { encrypted, packed } from "./values/codecs/codec.js";
+export type { Codec, Codecs, EncryptionOptions } from "./values/codecs/codec.js";
 export { durationMs } from "./client/duration.js";
 export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
 export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../runs/format/run.js";
 export type { MapNote, Notes, Outcome, RunHeaders, Stored, Try, WrittenError } from "../runs/format/run.js";
-export type { EventsOptions, ListEventsOptions } from "./client/events.js";
-export { isHandedOut } from "./client/states.js";
+export type { EventsOptions, ListEventsOptions } from "./client/states/events.js";
+export { isHandedOut } from "./client/states/states.js";
 export type {
   GetOptions,
   JournalHead,
@@ -75,22 +81,22 @@ export type {
   StateFilter,
   StateOptions,
   WholeState,
-} from "./client/states.js";
-export type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../protocol/queries.js";
+} from "./client/states/states.js";
+export type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../protocol/http/queries.js";
 export type { DefinitionRef } from "./values/reference.js";
-export type { StartOptions } from "./client/starts.js";
-export type { CancelOptions, ResultOptions, VarsOptions } from "./client/workflows.js";
-export type { LimitValues } from "./client/limits.js";
+export type { StartOptions } from "./client/runs/starts.js";
+export type { CancelOptions, ResultOptions, VarsOptions } from "./client/runs/workflows.js";
+export type { LimitValues } from "./client/runs/limits.js";
 export type { LimitKind } from "../protocol/frozen/limits.js";
 export type { DeclaredRule, LimitOut } from "../protocol/limits.js";
-export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/responses.js";
+export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/http/responses.js";
 export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.js";
-export type { LimitUseOut } from "../protocol/inspection.js";
-export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/requests.js";
+export type { LimitUseOut } from "../protocol/http/inspection.js";
+export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/http/requests.js";
 export { typed } from "./values/shape.js";
 export type { Requests, Shape, Signals, Untyped, WorkflowRef } from "./values/shape.js";
-export type { HandleCalls, RunHandle, StartedRun } from "./client/handles.js";
-export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inboxes.js";
+export type { HandleCalls, RunHandle, StartedRun } from "./client/runs/handles.js";
+export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/runs/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
@@ -101,7 +107,7 @@ export type {
   RetryRunOptions,
   Settlement,
   SettleOptions,
-} from "./client/repairs.js";
+} from "./client/runs/repairs.js";
 export type {
   ChangeRunsOptions,
   CountRunsOptions,
@@ -113,7 +119,7 @@ export type {
   RunList,
   RunRef,
   TimelineOptions,
-} from "./client/runs.js";
+} from "./client/runs/runs.js";
 export type {
   AgainOut,
   AttemptOut,
@@ -140,13 +146,13 @@ export type {
   TokensOut,
   WorkerOut,
   WorkersOut,
-} from "../protocol/runs.js";
+} from "../protocol/http/runs.js";
 export type { RunOptions, Started } from "./values/start.js";
-export type { Published, SubscribeOptions } from "./client/streams.js";
-export { supersedes, type Provenance } from "../runs/format/streams.js";
-export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
-export type { Fetch } from "./client/exchange.js";
-export type { RetryOptions, TransportOptions } from "./client/transport.js";
+export type { Published, SubscribeOptions } from "./client/runs/streams.js";
+export { supersedes, type Provenance } from "../runs/format/values/streams.js";
+export type { CallOptions, MutationOptions, ReadOptions } from "./client/http/request.js";
+export type { Fetch } from "./client/http/exchange.js";
+export type { RetryOptions, TransportOptions } from "./client/http/transport.js";
 export type {
   CallbackBody,
   CaseBody,
@@ -161,7 +167,7 @@ export type {
   SelectBody,
   SpawnBody,
   UnreadItem,
-} from "../protocol/requests.js";
+} from "../protocol/http/requests.js";
 export type {
   AlarmOut,
   BackupOut,
@@ -189,7 +195,7 @@ export type {
   StateOut,
   StatesOut,
   Status,
-} from "../protocol/responses.js";
+} from "../protocol/http/responses.js";
 export type {
   ChangeKind,
   ChangeOut,
@@ -209,7 +215,7 @@ export type {
   WaitOut,
   WaitersOut,
   WhyOut,
-} from "../protocol/inspection.js";
+} from "../protocol/http/inspection.js";
 
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {
@@ -329,4 +335,4 @@ export function createClient(options: ClientOptions | string): Client {
   });
   return withAccess(access, client);
 }
-export type { HoldOut } from "../protocol/holds.js";
+export type { HoldOut } from "../protocol/http/holds.js";

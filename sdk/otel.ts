@@ -19,9 +19,9 @@ import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
 import { writeError } from "./values/errors.js";
 import type { Hook } from "./values/intercept.js";
 import type { RunHeaders } from "../runs/format/run.js";
-import { isOutcome } from "./workflow/thrown.js";
-import { unwatched } from "./workflow/body.js";
-import type { OwnContext } from "./workflow/instance.js";
+import { isOutcome } from "./workflow/replay/thrown.js";
+import { unwatched } from "./workflow/replay/body.js";
+import type { OwnContext } from "./workflow/replay/instance.js";
 import type { Interceptor, StepCall } from "./workflow/interceptor.js";
 
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */

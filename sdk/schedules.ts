@@ -3,16 +3,16 @@
  *
  * This is the client's half. The worker's half is in library/schedules/scheduler.ts.
  */
-import type { StateOut, Status } from "../protocol/responses.js";
+import type { StateOut, Status } from "../protocol/http/responses.js";
 import { queuedName } from "../runs/format/internal.js";
 import { scheduleName } from "../protocol/names.js";
 import { timeInKey } from "../runs/format/schedule-keys.js";
 import { isEnvelope } from "../runs/format/run.js";
 import { scheduleIn } from "../runs/views/schedules.js";
 import type { Client } from "./client.js";
-import { accessOf } from "./client/access.js";
-import { decode } from "./values/codec.js";
-import type { OwnContext } from "./workflow/instance.js";
+import { accessOf } from "./client/runs/access.js";
+import { decode } from "./values/codecs/codec.js";
+import type { OwnContext } from "./workflow/replay/instance.js";
 import { codeOf, ignoring, isSlctError, SlctError } from "./values/errors.js";
 import { runIdOf, type DefinitionRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";

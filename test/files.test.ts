@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fingerprintOf, hashOf, parseTokens, writeRights } from "../api/access/tokens.js";
 import { readTokens } from "../src/node/files.js";
-import { parseSettings } from "../src/node/settings-file.js";
+import { parseSettings } from "../src/node/config/settings-file.js";
 
 const [hash, other] = [hashOf("one"), hashOf("other")];
 const secret = `slct_${"x".repeat(43)}`;

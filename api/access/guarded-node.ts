@@ -8,7 +8,7 @@
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import { prefixOf } from "../../protocol/names.js";
-import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
 import type { EngineResponse, ResponseOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./token-checks.js";

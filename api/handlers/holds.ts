@@ -2,7 +2,7 @@
  * `/hold` and `/release`. select/leases/holds.ts has the rules of a hold.
  */
 import { refuseHolds } from "../../migrations/newer-fields.js";
-import { isScope, type HoldsOut } from "../../protocol/holds.js";
+import { isScope, type HoldsOut } from "../../protocol/http/holds.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { CommandOf } from "../../select/command.js";
 import { visibleTo } from "../access/rights.js";

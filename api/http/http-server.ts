@@ -12,7 +12,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TlsOptions } from "node:tls";
 import type { Express } from "express";
-import { connectionPath, connectionProtocol } from "../../protocol/connection.js";
+import { connectionPath, connectionProtocol } from "../../protocol/http/connection.js";
 import { Connections, type ConnectionLimits } from "./connections.js";
 import { standingHeaders, type Standing } from "../exchange.js";
 import { checkDeclared } from "../wire/body.js";

@@ -1,7 +1,7 @@
 /**
  * A request that has come as a message on an upgraded connection, as handlers see it.
  */
-import type { NodeHead } from "../../protocol/connection.js";
+import type { NodeHead } from "../../protocol/http/connection.js";
 import { Ending } from "../ending.js";
 import { standingHeaders, warningsMax, type Api, type Outlet, type Reply } from "../exchange.js";
 import { errorHeaders, problemBody, toProblem } from "../problem.js";

@@ -1,5 +1,5 @@
 /**
- * The node's end of one upgraded connection (protocol/connection.ts): its messages, its limits and its end.
+ * The node's end of one upgraded connection (protocol/http/connection.ts): its messages, its limits and its end.
  *
  * Each request goes to the function that also serves plain HTTP. An open request never keeps the next one from being
  * read, so waits cannot starve commits. Reading pauses only while the client does not read, while the host is behind
@@ -7,9 +7,9 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import { connectionProtocol, headLine, isClientHead, MessageReader } from "../../protocol/connection.js";
-import { messagesPerWrite, openMax, requestLimits } from "../../protocol/connection.js";
-import type { ClientHead, Message, NodeHead, RequestHead } from "../../protocol/connection.js";
+import { connectionProtocol, headLine, isClientHead, MessageReader } from "../../protocol/http/connection.js";
+import { messagesPerWrite, openMax, requestLimits } from "../../protocol/http/connection.js";
+import type { ClientHead, Message, NodeHead, RequestHead } from "../../protocol/http/connection.js";
 import { SlctError } from "../../protocol/errors.js";
 import { sendsAway, type Api, type Outlet } from "../exchange.js";
 import { largeBytesMin } from "../memory/unsent.js";

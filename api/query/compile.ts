@@ -3,8 +3,8 @@
  */
 import type { ASTNode } from "@marcbachmann/cel-js";
 import { SlctError } from "../../protocol/errors.js";
-import { queryLengthMax } from "../../protocol/queries.js";
-import type { RunStatusFilter } from "../../protocol/runs.js";
+import { queryLengthMax } from "../../protocol/http/queries.js";
+import type { RunStatusFilter } from "../../protocol/http/runs.js";
 import { language } from "./language.js";
 import { isName, Mistake, pathOf, surveyOf, textOf, type Survey } from "./survey.js";
 

@@ -9,8 +9,8 @@ import { cancelSelect, resultOwner, splitId } from "../../protocol/frozen/names.
 import { markLabel } from "../../protocol/labels.js";
 import { inboxName, isInboxOf, isPromiseOf, localName, ownerOf } from "../../protocol/names.js";
 import { requestNameIn, typeOf, writtenPart } from "../../protocol/names.js";
-import type { Json } from "../../protocol/responses.js";
-import type { RunSummaryOut } from "../../protocol/runs.js";
+import type { Json } from "../../protocol/http/responses.js";
+import type { RunSummaryOut } from "../../protocol/http/runs.js";
 import { isEnd } from "../../runs/views/summary.js";
 import type { Case, State } from "../../select/types.js";
 import { splitLabel } from "../wire/traits.js";

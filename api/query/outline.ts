@@ -2,13 +2,13 @@
  * Reads from the data of a state what its record does not tell: whether it is a run, how it has ended, its version and
  * its problem.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { encodedErrorMessage } from "../../protocol/encoded-values.js";
 import { cancelSelect, splitId } from "../../protocol/frozen/names.js";
-import type { HoldOut } from "../../protocol/holds.js";
+import type { HoldOut } from "../../protocol/http/holds.js";
 import { isWorkflowName, typeOf } from "../../protocol/names.js";
-import type { StateOut } from "../../protocol/responses.js";
-import type { RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
+import type { StateOut } from "../../protocol/http/responses.js";
+import type { RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/http/runs.js";
 import { codeVersionOf, isEnd, summaryOf, viewOf, type RunView } from "../../runs/views/summary.js";
 import { mayBeStuck } from "../../runs/views/waiting.js";
 import type { Case, Raw, State } from "../../select/types.js";

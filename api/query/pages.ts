@@ -2,11 +2,11 @@
  * Makes the two results of a query from its scan: a page of runs, and a page of counts.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { groupsMax, mergedGroups, tooManyGroups } from "../../protocol/queries.js";
-import type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../../protocol/queries.js";
-import type { Json } from "../../protocol/responses.js";
-import type { RunSummaryOut } from "../../protocol/runs.js";
-import { shortened } from "../../runs/format/shorten.js";
+import { groupsMax, mergedGroups, tooManyGroups } from "../../protocol/http/queries.js";
+import type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../../protocol/http/queries.js";
+import type { Json } from "../../protocol/http/responses.js";
+import type { RunSummaryOut } from "../../protocol/http/runs.js";
+import { shortened } from "../../runs/format/values/shorten.js";
 import type { RunSearch, StateApi } from "../../runs/requests/service.js";
 import type { Exchange } from "../exchange.js";
 import { ranges } from "../wire/query.js";

@@ -3,7 +3,7 @@
  */
 import type { ASTNode } from "@marcbachmann/cel-js";
 import { nearest } from "../../protocol/near.js";
-import { problemCodes, runStatuses } from "../../protocol/runs.js";
+import { problemCodes, runStatuses } from "../../protocol/http/runs.js";
 import { language, names, nameTypes, timeIn, timestamp, waitTypes } from "./language.js";
 
 /** `start` counts from 0. */

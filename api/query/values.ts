@@ -3,7 +3,7 @@
  */
 import { Duration } from "@marcbachmann/cel-js/evaluator";
 import { isBigInt, plainView, type Form } from "../../protocol/forms.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { timeIn } from "./language.js";
 
 /** Anybody can write a form. One beyond these sizes has its plain view. */

@@ -4,7 +4,7 @@
  * A run matches only if the condition is true. A missing variable is an error of CEL, which `!` and `!=` pass on. So it
  * never makes a run match.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { plainSummary, type Expression } from "./compile.js";
 import { unknown, type Facts, type Lack } from "./facts.js";
 import { jsonOf } from "./values.js";

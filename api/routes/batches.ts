@@ -1,8 +1,8 @@
 /**
  * The routes that carry many requests about states and channels.
  */
-import { runLines } from "../handlers/batch-lines.js";
-import { runBatch } from "../handlers/batch.js";
+import { runLines } from "../handlers/states/batch-lines.js";
+import { runBatch } from "../handlers/states/batch.js";
 import { channelRoutes } from "./channels.js";
 import { bodyErrors, mutation, routesOf, type Rows } from "./route.js";
 import { stateRoutes } from "./states.js";

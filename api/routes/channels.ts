@@ -2,9 +2,9 @@
  * The routes for channels, and for a select without a state.
  */
 import type { Exchange, Reply } from "../exchange.js";
-import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan } from "../handlers/channel.js";
-import { receiveValue, selectCases, sendValue } from "../handlers/plain.js";
-import { refuseReplacedPromise } from "../handlers/promises.js";
+import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan } from "../handlers/states/channel.js";
+import { receiveValue, selectCases, sendValue } from "../handlers/states/plain.js";
+import { refuseReplacedPromise } from "../handlers/runs/promises.js";
 import { bodyErrors, mutation, page, read, type Rows } from "./route.js";
 
 export const channelRoutes: Rows = {

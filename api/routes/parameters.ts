@@ -2,7 +2,7 @@
  * The parameters of paths, queries and headers that the rows of routes name.
  */
 import { askWaitMs } from "../../runs/format/ask.js";
-import { runStatuses, statusFilters } from "../../protocol/runs.js";
+import { runStatuses, statusFilters } from "../../protocol/http/runs.js";
 import { servesLengthMax } from "../../protocol/serves.js";
 import { ranges, typesMax, type Range } from "../wire/query.js";
 

@@ -1,9 +1,9 @@
 /**
  * The routes that start, read, repair and list runs.
  */
-import type { Action } from "../../protocol/runs.js";
-import { getResult } from "../handlers/run-result.js";
-import { getRun } from "../handlers/run-wait.js";
+import type { Action } from "../../protocol/http/runs.js";
+import { getResult } from "../handlers/runs/result.js";
+import { getRun } from "../handlers/runs/wait.js";
 import {
   askRun,
   cancelRun,
@@ -18,9 +18,9 @@ import {
   previewForkOfRun,
   tellRun,
   terminateRun,
-} from "../handlers/runs.js";
-import { withRight } from "../handlers/narrow-rights.js";
-import { readStream } from "../handlers/streams.js";
+} from "../handlers/runs/runs.js";
+import { withRight } from "../handlers/runs/narrow-rights.js";
+import { readStream } from "../handlers/runs/streams.js";
 import { overReadStates, overStates, withStateApi } from "../runs/state-api.js";
 import type { BodyName } from "../contract.js";
 import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } from "./route.js";

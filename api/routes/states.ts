@@ -1,11 +1,18 @@
 /**
  * The routes for states, their leases and their events.
  */
-import { readEvents } from "../handlers/events.js";
-import { listLeases, lockState, pauseState, pollStates, takeWorkerHeartbeat, unlockState } from "../handlers/lease.js";
-import { resumeState, resumeStates } from "../handlers/resume.js";
-import { listStates } from "../handlers/search.js";
-import { deleteState, getJournal, getState, patchState, putState } from "../handlers/state.js";
+import { readEvents } from "../handlers/states/events.js";
+import {
+  listLeases,
+  lockState,
+  pauseState,
+  pollStates,
+  takeWorkerHeartbeat,
+  unlockState,
+} from "../handlers/states/lease.js";
+import { resumeState, resumeStates } from "../handlers/states/resume.js";
+import { listStates } from "../handlers/states/search.js";
+import { deleteState, getJournal, getState, patchState, putState } from "../handlers/states/state.js";
 import { bodyErrors, mutation, page, read, type Rows } from "./route.js";
 
 const stateMutation = ["id", "IfMatch", ...mutation] as const;

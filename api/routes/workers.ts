@@ -9,11 +9,11 @@ import {
   getLimits,
   putAllDefinitions,
   putDefinition,
-} from "../handlers/definitions.js";
+} from "../handlers/runs/definitions.js";
 import { inspect } from "../handlers/inspection.js";
-import type { RunHandler } from "../handlers/runs.js";
+import type { RunHandler } from "../handlers/runs/runs.js";
 import { openSession, postToSession } from "../handlers/sessions.js";
-import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "../handlers/tasks.js";
+import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "../handlers/runs/tasks.js";
 import { getValue, getValueStore, putValue, sweepValues } from "../handlers/values.js";
 import type { BodyName } from "../contract.js";
 import { overReadStates, overStates } from "../runs/state-api.js";

@@ -2,7 +2,7 @@
  * The routes for runs give and take forms only with the header `Slct-Forms`. All other callers have the plain view.
  */
 import { formsHeader, plainText, withoutForms } from "../../protocol/forms.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Asked } from "../wire/query.js";
 
 const valueFields = ["Input", "Output", "Data", "Value", "Reason", "Details", "Error"];

@@ -7,9 +7,9 @@
 import type { Committed, Freshness, Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { MakeBody, PatchBody, PutBody } from "../../protocol/requests.js";
-import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/responses.js";
-import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/responses.js";
+import type { MakeBody, PatchBody, PutBody } from "../../protocol/http/requests.js";
+import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/http/responses.js";
+import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/http/responses.js";
 import type {
   Conditions,
   Delivery,
@@ -24,23 +24,23 @@ import type { Command, MakeSpec, PatchCommand, PutCommand } from "../../select/c
 import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
 import { accepted, local, signalOf, submit, type Exchange } from "../exchange.js";
-import { bufferChunks, channelChunks } from "../handlers/channel.js";
-import { hasKeeper, ownEarlyInbox } from "../handlers/early-signals.js";
-import { checkedStateQuery, pageChunks } from "../handlers/search.js";
-import { wakeForSignal } from "../handlers/sleeping-runs.js";
+import { bufferChunks, channelChunks } from "../handlers/states/channel.js";
+import { hasKeeper, ownEarlyInbox } from "../handlers/runs/early-signals.js";
+import { checkedStateQuery, pageChunks } from "../handlers/states/search.js";
+import { wakeForSignal } from "../handlers/runs/sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
 import { parsedBytesOf, type Claim } from "../memory/room.js";
 import { forWorker } from "../restored.js";
 import { lockCommand, patchCommand, putCommand } from "../wire/commands.js";
 import { withRawValues } from "../wire/raw-values.js";
-import { joinChunks, listChunks, type Chunk } from "../wire/json-writer.js";
+import { joinChunks, listChunks, type Chunk } from "../wire/json/writer.js";
 import { closeValue, parseCases, parseMakes } from "../wire/parts.js";
 import { cursorOf, cursorText, leaseMsOf, ranges, workerOf } from "../wire/query.js";
 import { channelOut, deliveryChunks, journalChunks, putResponseOut } from "../wire/responses.js";
 import { resultChunks, stateChunks } from "../wire/responses.js";
 import { chanBytesMax, namePrefix, pathChan, stateId } from "../wire/values.js";
 import { refusePlainValues } from "./plain-values.js";
-import { isNeeded } from "../handlers/plain.js";
+import { isNeeded } from "../handlers/states/plain.js";
 import { followUp, prepared } from "./writes.js";
 
 /** A larger signal gets an entry of its own. */

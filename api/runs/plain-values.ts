@@ -9,7 +9,7 @@ import { definitionId, definitionsIn, newestOf, codecRequiredText } from "../../
 import type { DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
 import { isRunData } from "../../runs/format/format.js";
-import { isHistoryLink } from "../../runs/format/history.js";
+import { isHistoryLink } from "../../runs/format/values/history.js";
 import { namespaceOf, resultChannel, splitId } from "../../protocol/frozen/names.js";
 import { isHidden } from "../../protocol/large-values.js";
 import { carriesMessages, ownerOf, scheduleName, typeOf } from "../../protocol/names.js";

@@ -1,18 +1,18 @@
 /**
  * The node as the functions of runs/ see it: its operations (operations.ts), its memory, and what only a node knows.
  */
-import { holdAt } from "../../protocol/holds.js";
+import { holdAt } from "../../protocol/http/holds.js";
 import { inViewOf } from "./forms.js";
 import { randomBytes } from "node:crypto";
 import type { Question } from "../../cluster/node.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import { FieldReader } from "../../protocol/field-reader.js";
 import { parseKey, type Reference } from "../../protocol/large-values.js";
 import type { Holder } from "../../runs/format/run.js";
-import type { RunProblemOut, WorkersOut } from "../../protocol/runs.js";
+import type { RunProblemOut, WorkersOut } from "../../protocol/http/runs.js";
 import type { NodeApi } from "../../runs/requests/service.js";
-import { lengthOf, type Stream } from "../../runs/requests/streams.js";
+import { lengthOf, type Stream } from "../../runs/requests/reads/streams.js";
 import { checkWithin, visibleTo } from "../access/rights.js";
 import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Handler, type Reply } from "../exchange.js";
 import { Claim } from "../memory/room.js";

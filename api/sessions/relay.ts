@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { Agent, request, type IncomingMessage } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import type { Logger } from "pino";
-import type { ProblemOut } from "../../protocol/responses.js";
+import type { ProblemOut } from "../../protocol/http/responses.js";
 import { errorCodes, SlctError } from "../../protocol/errors.js";
 import { refusalOf } from "../problem.js";
 import type { ApiLimits } from "../rules.js";

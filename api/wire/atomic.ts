@@ -1,7 +1,7 @@
 /**
  * The fields with which a PUT or PATCH changes a state in one entry, without its lock.
  */
-import type { IfBody, KeysBody, PatchBody, PutBody } from "../../protocol/requests.js";
+import type { IfBody, KeysBody, PatchBody, PutBody } from "../../protocol/http/requests.js";
 import type { Condition, PatchCommand, PutCommand } from "../../select/command.js";
 import { bufferSize, rawOf, valueData } from "./parts.js";
 import { present } from "../../protocol/frozen/present.js";

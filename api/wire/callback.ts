@@ -5,7 +5,7 @@
 import type { Command } from "../../select/command.js";
 import type { StateDelivery } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
-import { joinChunks } from "./json-writer.js";
+import { joinChunks } from "./json/writer.js";
 import { defaultLimits } from "../rules.js";
 import type { Rules } from "../rules.js";
 import { readBody } from "./checks.js";

@@ -5,7 +5,7 @@
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { schemas, type BodyName, type BodyOf } from "../contract.js";
 import { fieldsOf, typeOf } from "./fields.js";
-import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
+import { parseBody, type Envelope, type JsonLimits } from "./json/reader.js";
 import { refuse } from "./values.js";
 
 let ajv: Ajv | undefined;

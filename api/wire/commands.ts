@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
-import type { ExtrasBody, PatchBody, PutBody } from "../../protocol/requests.js";
+import type { ExtrasBody, PatchBody, PutBody } from "../../protocol/http/requests.js";
 import type { BodyOf } from "../contract.js";
 import { parseAtomicPatch, parseAtomicPut } from "./atomic.js";
 import { isNull, parseCallback, parseContent, parseLaterTraits, parseExtras } from "./parts.js";

@@ -5,8 +5,8 @@
  * than its trace. So a part of a wrong type is ignored, and a part that is too long is cut.
  */
 import type { WrittenError } from "../../runs/format/run.js";
-import { shortened } from "../../runs/format/shorten.js";
-import { causesMax, traceIn, withBoundedTrace } from "../../runs/format/trace.js";
+import { shortened } from "../../runs/format/values/shorten.js";
+import { causesMax, traceIn, withBoundedTrace } from "../../runs/format/values/trace.js";
 import type { BodyOf } from "../contract.js";
 import { rawOf } from "./parts.js";
 import { textOf, valueOf } from "./runs.js";

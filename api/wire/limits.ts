@@ -1,15 +1,15 @@
 /**
  * Limits on the wire: the trait `Limit`, the needs of a take, and `Rest`, in requests and in responses.
  */
-import type { NeedOut, PlaceOut } from "../../protocol/responses.js";
+import type { NeedOut, PlaceOut } from "../../protocol/http/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import { boundOut, countMax, keysMax } from "../../protocol/limits.js";
-import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/requests.js";
+import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/http/requests.js";
 import type { Rest } from "../../select/command.js";
 import type { Bound, Limit, Need, Place, Raw } from "../../select/types.js";
 import type { Rules } from "../rules.js";
 import { checkBody } from "./checks.js";
-import type { Envelope } from "./json-reader.js";
+import type { Envelope } from "./json/reader.js";
 import { present } from "../../protocol/frozen/present.js";
 import { afterMs } from "./times.js";
 import { isWhole, namePrefix, refuse, stateId } from "./values.js";

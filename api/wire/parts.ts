@@ -28,7 +28,7 @@ import type {
   SelectBody,
   SpawnBody,
   UnreadItem,
-} from "../../protocol/requests.js";
+} from "../../protocol/http/requests.js";
 import type { BodyOf } from "../contract.js";
 
 /** Values that a channel can hold at most. */
@@ -176,7 +176,7 @@ function forbid(body: CaseBody, where: string, fields: readonly CaseField[]): vo
   }
 }
 
-/** Returns JSON of the user, which json-reader.ts has kept as text. */
+/** Returns JSON of the user, which json/reader.ts has kept as text. */
 export function rawOf(field: unknown): Raw | undefined {
   return field as Raw | undefined;
 }

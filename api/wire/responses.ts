@@ -3,7 +3,7 @@
  *
  * Only {@link deliveryChunks} shows the lock of a state, because only the holder may know it.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { shownCase } from "../runs/traits.js";
@@ -11,8 +11,8 @@ import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/nod
 import type { StateDelivery } from "../../select/outcome.js";
 import { plainRequest } from "../../select/types.js";
 import type { Case, Chan, PutResponse, Raw, Result, Select, State, Take } from "../../select/types.js";
-import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/responses.js";
-import type { Chunk } from "./json-writer.js";
+import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/http/responses.js";
+import type { Chunk } from "./json/writer.js";
 import { traitOut } from "../../protocol/limits.js";
 import { needOut, placeOut } from "./limits.js";
 import { splitLabel } from "./traits.js";

@@ -2,13 +2,13 @@
  * Checks the bodies of the routes for runs, and gives them the form that runs/ takes. What becomes a field of a state,
  * such as a priority or a callback, is checked by the routes for states.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Completion, StoredSignal } from "../../runs/format/run.js";
-import { noForce, statusFilters } from "../../protocol/runs.js";
+import { noForce, statusFilters } from "../../protocol/http/runs.js";
 import { headersLengthMax, headersOf, type CodeOfStart, type Start } from "../../runs/format/start.js";
 import type { Selection } from "../../runs/requests/bulk.js";
-import type { ForkOptions } from "../../runs/requests/fork.js";
+import type { ForkOptions } from "../../runs/requests/forks/fork.js";
 import type { BodyOf } from "../contract.js";
 import { rawOf } from "./parts.js";
 import { clamp, oneOf, ranges } from "./query.js";
@@ -17,8 +17,8 @@ import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
 import { valueDepthMax } from "../../protocol/large-values.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { RunNeed } from "../../protocol/requests.js";
-import { acceptedMax, objectionToPlan, type RepairRequest, type RepairVerb } from "../../runs/format/repair.js";
+import type { RunNeed } from "../../protocol/http/requests.js";
+import { acceptedMax, objectionToPlan, type RepairRequest, type RepairVerb } from "../../runs/format/repairs/repair.js";
 
 /** Characters of the name of an inbox, a step, an activity or a version, and of a reason. */
 const nameLengthMax = 1024;

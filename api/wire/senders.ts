@@ -5,7 +5,7 @@
 import { SlctError } from "../../protocol/errors.js";
 import { inboxPrefix } from "../../protocol/names.js";
 import { storedSignalOf } from "../../runs/format/run.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { selectsOf, type Command } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
 

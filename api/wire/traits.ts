@@ -5,7 +5,7 @@
 import { SlctError } from "../../protocol/errors.js";
 import type { Traits } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
-import type { ContentBody } from "../../protocol/requests.js";
+import type { ContentBody } from "../../protocol/http/requests.js";
 import { namePrefix, refuse } from "./values.js";
 import { labelBytesMax, labelsMax, markLabel } from "../../protocol/labels.js";
 

@@ -6,7 +6,7 @@ import type { Buffered } from "../../select/channels/chan.js";
 import { nameOf } from "../../select/states/history.js";
 import { keys } from "../../select/keys.js";
 import type { Steps } from "../../select/txn.js";
-import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/http/inspection.js";
 import { usersOf } from "./partners.js";
 import type { Paging, Reader } from "./reader.js";
 

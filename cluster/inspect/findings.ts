@@ -4,7 +4,7 @@
 import { isEnded } from "../../select/states/draft.js";
 import type { Steps } from "../../select/txn.js";
 import type { Chan, State } from "../../select/types.js";
-import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
+import type { FindingOut, GroupOut, WaitOut } from "../../protocol/http/inspection.js";
 
 import { gaveUp } from "../../runs/format/pauses.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";

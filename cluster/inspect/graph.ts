@@ -8,7 +8,7 @@ import { isEnded } from "../../select/states/draft.js";
 import { keys } from "../../select/keys.js";
 import type { Steps } from "../../select/txn.js";
 import type { Select, State } from "../../select/types.js";
-import type { FindingOut, LinkOut, WaitOut } from "../../protocol/inspection.js";
+import type { FindingOut, LinkOut, WaitOut } from "../../protocol/http/inspection.js";
 import { isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";
 import { takeWaitOf, waitsOnlyForHolders } from "./takes.js";

@@ -5,7 +5,7 @@
  * named holders are all. Only if it then finds a problem does the node read the queues, and search again.
  */
 import { resultChannel } from "../../protocol/frozen/names.js";
-import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
+import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.js";
 import { listKey } from "../../select/limits/lists.js";
 import { poolId } from "../../select/limits/types.js";
 import type { StateId } from "../../select/types.js";

@@ -2,7 +2,7 @@
  * The holds of the engine, as the API shows them.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { HoldOut } from "../../protocol/holds.js";
+import type { HoldOut } from "../../protocol/http/holds.js";
 import type { Hold } from "../../select/leases/pending.js";
 
 export function holdsOut(holds: readonly Hold[]): HoldOut[] {

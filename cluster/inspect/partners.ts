@@ -8,7 +8,7 @@ import { chanIn } from "../../select/states/packed.js";
 import { cancelChannel, namespaceOf, resultChannel } from "../../protocol/frozen/names.js";
 import { inboxChannel, isEndChannel, isHeartbeatOf, isMessage, isPrivateTo, ownerOf } from "../../protocol/names.js";
 import type { State, Waiter } from "../../select/types.js";
-import type { PartnerOut } from "../../protocol/inspection.js";
+import type { PartnerOut } from "../../protocol/http/inspection.js";
 import type { Reader } from "./reader.js";
 import { usersMax } from "./traffic.js";
 

@@ -4,18 +4,18 @@
  */
 import { readHolds } from "../../select/leases/holds.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, StateOut } from "../../protocol/responses.js";
-import { holdAt } from "../../protocol/holds.js";
-import type { FindingOut } from "../../protocol/inspection.js";
+import type { Json, StateOut } from "../../protocol/http/responses.js";
+import { holdAt } from "../../protocol/http/holds.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
 import { mayHaveFailedCompensation } from "../../migrations/compensations.js";
 import { owedLabel, resultChannel, splitId } from "../../protocol/frozen/names.js";
 import { findingAttempt } from "../../runs/format/attempts.js";
-import { owedBy } from "../../runs/format/owed.js";
+import { owedBy } from "../../runs/format/repairs/owed.js";
 import { isDecided } from "../../runs/views/outcome.js";
 import { owedOf, problemOf, stallOf } from "../../runs/views/problem.js";
 import { readRetrySelect, type WrittenError } from "../../runs/format/run.js";
-import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
+import type { RunProblemOut, WorkerOut } from "../../protocol/http/runs.js";
 import { isEnd, viewOf } from "../../runs/views/summary.js";
 import { dataOf } from "../../select/states/data.js";
 import { isEnded } from "../../select/states/draft.js";

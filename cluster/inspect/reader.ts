@@ -11,7 +11,7 @@ import { chanIn } from "../../select/states/packed.js";
 import { plainRequest } from "../../select/types.js";
 import type { Chan, State, Waiter } from "../../select/types.js";
 import type { View } from "../../select/view.js";
-import type { PartyOut, WaitOut } from "../../protocol/inspection.js";
+import type { PartyOut, WaitOut } from "../../protocol/http/inspection.js";
 import { groupOf, type Side, type Traffic } from "./traffic.js";
 
 /** The most work for one step, for a page, and for a request. The unit is the read of a small record. */

@@ -1,7 +1,7 @@
 /**
- * The finding about signals that wait for a run which does not exist. api/handlers/early-signals.ts gives them a keeper.
+ * The finding about signals that wait for a run which does not exist. api/handlers/runs/early-signals.ts gives them a keeper.
  */
-import type { FindingOut } from "../../protocol/inspection.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
 import { keptFor } from "../../protocol/names.js";
 import { dueOf } from "../../select/keys.js";
 import type { State } from "../../select/types.js";

@@ -7,7 +7,7 @@ import type { Change } from "../../select/states/history.js";
 import { keys } from "../../select/keys.js";
 import type { Steps } from "../../select/txn.js";
 import type { State, Waiter } from "../../select/types.js";
-import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/http/inspection.js";
 import { errorMessageOf } from "../../runs/format/run.js";
 import { deadlockOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";

@@ -2,7 +2,7 @@
  * What a take waits for: the limit in whose queue it stands, its position there, and the holders of that limit.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
+import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.js";
 import { keys } from "../../select/keys.js";
 import { listKey, positionOf } from "../../select/limits/lists.js";
 import { holdersMax } from "../../select/limits/place.js";

@@ -2,7 +2,7 @@
  * The findings about signals and values whose send has succeeded, and that no code has dealt with.
  */
 import { splitId } from "../../protocol/frozen/names.js";
-import type { FindingOut } from "../../protocol/inspection.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
 import { inboxName } from "../../protocol/names.js";
 import { countText } from "../../runs/views/phrase.js";
 import type { Buffered } from "../../select/channels/chan.js";

@@ -3,8 +3,8 @@
  *
  * This knowledge is only in memory and bounded, like the traffic of channels. The engine never reads it.
  */
-import { covers, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
-import type { WorkerOut } from "../../protocol/runs.js";
+import { covers, type WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
+import type { WorkerOut } from "../../protocol/http/runs.js";
 import type { Command, CommandOf } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Demand, Ref, State, StateId } from "../../select/types.js";

@@ -14,7 +14,7 @@ import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
 import type { Given } from "../config.js";
 import { systemEnvironment, type Environment } from "../environment.js";
 import { conversionOf } from "../../migrations/engine-4.js";
-import type { Timers } from "../requests/timers.js";
+import type { Timers } from "../requests/deadlines/timers.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
 import { Learners } from "./learners.js";

@@ -20,7 +20,7 @@ import type { Health } from "../health/health.js";
 import type { ReplicaContext } from "../replica-context.js";
 import type { BackupStatus, Ban, ClusterMark, Frame, NodeStatus, Peers, Versions } from "../links.js";
 import type { ClusterStatus } from "../node.js";
-import type { Timers } from "../requests/timers.js";
+import type { Timers } from "../requests/deadlines/timers.js";
 import type { LogStore, Store } from "../storage.js";
 import { CatchUp } from "./catch-up.js";
 import { markOf, seedOf } from "./cluster-mark.js";

@@ -7,7 +7,7 @@
 import { unreachable } from "../../protocol/frozen/invariant.js";
 import type { ConflictHint, Entry, Message } from "../../raft/types.js";
 import { membersMax } from "../../raft/configuration.js";
-import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
 import {
   responseCodes,
   frameBytesMax,

@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import { encode, entryBytesMax } from "../codec.js";
 import { invariant, unreachable } from "../../protocol/frozen/invariant.js";
 import type { Message, Role } from "../../raft/types.js";
-import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
 import type { Frame, NodeStatus, Refused } from "../links.js";
 import { snapshotSteps, alarmKinds, refusalCodes, type MembershipRequest } from "../links.js";
 

@@ -13,10 +13,10 @@ import { unpacked } from "./journal-packing.js";
 import { withPackedChans } from "./packed-chans.js";
 import { Page, scan } from "./scan.js";
 import { comparePositions, countStates, matches, positionOf, search, searchIds, type Readable } from "./search.js";
-import { sides, statesOn, waitsOn } from "./waiting.js";
+import { sides, statesOn, waitsOn } from "./inspection/waiting.js";
 
 export { isReached } from "../../select/outcome.js";
-export { Inspector } from "./inspector.js";
+export { Inspector } from "./inspection/inspector.js";
 export type { Readable };
 
 export function readState(store: Readable, id: string): StateRecord | undefined {

@@ -8,7 +8,7 @@ import type { Command } from "../../select/command.js";
 import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, Term } from "../../raft/types.js";
-import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { ReplicaContext } from "../replica-context.js";
@@ -17,13 +17,13 @@ import type { LogStore, Store } from "../storage.js";
 import { Wakings } from "./wakings.js";
 import { Feed, type EventsPart } from "./feed.js";
 import { Groups } from "./groups.js";
-import { Inspector } from "./inspector.js";
+import { Inspector } from "./inspection/inspector.js";
 import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
-import { WorkerHeartbeats } from "./worker-heartbeats.js";
+import { WorkerHeartbeats } from "./deadlines/worker-heartbeats.js";
 import { Reads } from "./reads.js";
 import { SharedIds } from "./shared-ids.js";
-import { Timers } from "./timers.js";
+import { Timers } from "./deadlines/timers.js";
 import { Waits } from "./waits.js";
 
 export interface RequestMetrics {

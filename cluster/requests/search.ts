@@ -16,7 +16,7 @@ import {
   type Summary,
 } from "../../select/rows.js";
 import { namespaceOf, owedLabel, scopesOf } from "../../protocol/frozen/names.js";
-import type { NamespacesOut } from "../../protocol/inspection.js";
+import type { NamespacesOut } from "../../protocol/http/inspection.js";
 import { statuses, type Chan, type State, type Status } from "../../select/types.js";
 import type { StateFilter, StateQuery, Tally } from "../node.js";
 import type { Rows, Store } from "../storage.js";

@@ -15,7 +15,7 @@ import type { Ref, Result } from "../../select/types.js";
 import { pause, systemTime, type Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed, Waitable } from "../node.js";
-import { Pollers } from "./pollers.js";
+import { Pollers } from "./inspection/pollers.js";
 
 type Arrival = { readonly index: number } & (
   | { readonly kind: "granted"; readonly deliveries: readonly StateDelivery[]; readonly shared: boolean }

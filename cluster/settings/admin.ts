@@ -3,9 +3,9 @@
  */
 import { randomUUID } from "node:crypto";
 import { isAbsolute } from "node:path";
-import { settingKeys, settingRows, settingText } from "../../protocol/config.js";
-import type { ConfigBody, ConfigChangedOut, ConfigOut, SettingKey, SettingRow } from "../../protocol/config.js";
-import type { SettingsOut } from "../../protocol/config.js";
+import { settingKeys, settingRows, settingText } from "../../protocol/http/config.js";
+import type { ConfigBody, ConfigChangedOut, ConfigOut, SettingKey, SettingRow } from "../../protocol/http/config.js";
+import type { SettingsOut } from "../../protocol/http/config.js";
 import { SlctError } from "../../protocol/errors.js";
 import { countText } from "../../runs/views/phrase.js";
 import type { Settings } from "../../select/types.js";

@@ -1,7 +1,7 @@
 /**
  * Finds what shorter times delete: ended states, snapshots of the backup, and large values.
  */
-import type { DeletesOut } from "../../protocol/config.js";
+import type { DeletesOut } from "../../protocol/http/config.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { SweepOut } from "../../protocol/large-values.js";
 import type { Settings } from "../../select/types.js";

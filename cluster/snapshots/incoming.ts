@@ -12,8 +12,8 @@ import { compareKeys } from "../../select/keys.js";
 import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive-format.js";
 import { makeDirectory } from "../disk/directory.js";
 import { damaged } from "../disk/storage-error.js";
-import { checkLevelFiles } from "../store/level-check.js";
-import { openLevel, type Batch, type Db } from "../store/level.js";
+import { checkLevelFiles } from "../store/level/check.js";
+import { openLevel, type Batch, type Db } from "../store/level/level.js";
 import { LevelRecords } from "../store/level-records.js";
 import {
   appliedKey,
@@ -26,8 +26,8 @@ import {
   StateHash,
   type StoredPair,
 } from "../store/record.js";
-import { isIntact } from "../store/value-check.js";
-import { ValueFiles, type Account } from "../store/value-files.js";
+import { isIntact } from "../store/value-files/check.js";
+import { ValueFiles, type Account } from "../store/value-files/value-files.js";
 
 export interface Incoming {
   /**

@@ -25,7 +25,7 @@ import {
   largeBytes,
   type AppliedMark,
 } from "./record.js";
-import type { Collector } from "./value-collector.js";
+import type { Collector } from "./value-files/collector.js";
 
 /** If a flush is urgent, it lets other work run after this time. */
 const urgentSliceMs = 4;

@@ -15,7 +15,7 @@ import { absent } from "./overlay.js";
 import { pageMax, restFor, type ScanOptions } from "./range.js";
 import { ReadWriteLock } from "./read-write-lock.js";
 import { appliedKey, StateHash, type StoredPair } from "./record.js";
-import { isIntact } from "./value-check.js";
+import { isIntact } from "./value-files/check.js";
 
 /** To read a page from LevelDB takes about as long again as to check it. */
 const pageWorkFactor = 2;

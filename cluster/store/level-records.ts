@@ -9,16 +9,16 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { damaged } from "../disk/storage-error.js";
-import { checkLevelFiles } from "./level-check.js";
-import { cloneLevel } from "./level-clone.js";
-import { Manifest } from "./level-manifest.js";
-import { openLevel, type Batch, type Db, type DbIterator, type KeyRange } from "./level.js";
+import { checkLevelFiles } from "./level/check.js";
+import { cloneLevel } from "./level/clone.js";
+import { Manifest } from "./level/manifest.js";
+import { openLevel, type Batch, type Db, type DbIterator, type KeyRange } from "./level/level.js";
 import type { Stored } from "./overlay.js";
 import { pageBytes, pickPage, type Page, type Picked } from "./range.js";
 import { ReadWriteLock } from "./read-write-lock.js";
 import { appliedKey, checkRecord, decodeApplied, decodePointer, decodeRecord, StateHash } from "./record.js";
 import type { AppliedMark, StoredPair } from "./record.js";
-import { ValueFiles } from "./value-files.js";
+import { ValueFiles } from "./value-files/value-files.js";
 
 /** A record as stored, and its checksum. */
 export type CheckedPair = readonly [key: string, stored: Buffer, sum: number];

@@ -6,7 +6,7 @@
  * one stays in memory as a cache.
  *
  * The first error of LevelDB is final: it goes to `onError`, and every later call throws it. Some damage LevelDB does
- * not report. It is found when the store opens (level-check.ts), by the checksum of each record, and by
+ * not report. It is found when the store opens (level/check.ts), by the checksum of each record, and by
  * {@link LevelStore.verify}.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
@@ -17,7 +17,7 @@ import { storageErrorOf } from "../disk/storage-error.js";
 import type { ReadView, Store } from "../storage.js";
 import { flushOverlay } from "./flush.js";
 import { FullCheck } from "./full-check.js";
-import { fileBytes } from "./level.js";
+import { fileBytes } from "./level/level.js";
 import { LevelRecords, type FileSizes } from "./level-records.js";
 import { cleanSlot, Overlay, storedOf } from "./overlay.js";
 import { mergePages } from "./range.js";
@@ -25,7 +25,7 @@ import type { AppliedMark } from "./record.js";
 import { beginRun, endRun, markChecked, markSuspect } from "./run-mark.js";
 import { openIndex, SearchIndex, type IndexFiles } from "./search-index.js";
 import { LevelView } from "./view.js";
-import { Collector } from "./value-collector.js";
+import { Collector } from "./value-files/collector.js";
 
 export interface LevelStoreOptions extends FileSizes {
   readonly dir: string;

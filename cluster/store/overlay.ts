@@ -3,7 +3,7 @@
  * next one takes new changes.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { ValuePosition } from "./value-reader.js";
+import type { ValuePosition } from "./value-files/reader.js";
 import { compareKeys, keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
 import type { Changes } from "../../select/view.js";

@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { compareKeys } from "../../select/keys.js";
-import type { DbIterator } from "./level.js";
+import type { DbIterator } from "./level/level.js";
 
 export type Page = readonly (readonly [key: string, value: unknown])[];
 

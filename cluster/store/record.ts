@@ -10,8 +10,8 @@ import { newestVersion } from "../../protocol/frozen/versions.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import { keys } from "../../select/keys.js";
-import type { Account } from "./value-files.js";
-import type { ValuePosition } from "./value-reader.js";
+import type { Account } from "./value-files/value-files.js";
+import type { ValuePosition } from "./value-files/reader.js";
 
 /** A record is `checksum (4 bytes, little endian) · msgpack`. */
 const checksumBytes = 4;

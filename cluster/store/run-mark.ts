@@ -11,7 +11,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readIfThere } from "../disk/directory.js";
-import { checkLevelFiles } from "./level-check.js";
+import { checkLevelFiles } from "./level/check.js";
 
 const markName = "unchecked";
 

@@ -26,9 +26,9 @@ import type { Deadline } from "../../select/timers/timer.js";
 import { statuses, type Chan, type State } from "../../select/types.js";
 import { StorageError } from "../disk/storage-error.js";
 import type { Rows, Search, Store } from "../storage.js";
-import { checkLevelFiles } from "./level-check.js";
+import { checkLevelFiles } from "./level/check.js";
 import type { LevelRecords } from "./level-records.js";
-import { openLevel, type Db } from "./level.js";
+import { openLevel, type Db } from "./level/level.js";
 import { ReadWriteLock } from "./read-write-lock.js";
 import { decodeRecord } from "./record.js";
 

@@ -4,8 +4,8 @@
  * All requests of a change have one Request-Id, so the change takes effect once, however often it is confirmed.
  */
 import type { ComponentChild } from "preact";
-import { randomHex } from "../../sdk/client/request.js";
-import type { Call } from "../../sdk/client/transport.js";
+import { randomHex } from "../../sdk/client/http/request.js";
+import type { Call } from "../../sdk/client/http/transport.js";
 import { isSlctError } from "../../sdk/values/errors.js";
 import { readJson } from "./json.js";
 import { requester } from "./session.js";

@@ -1,8 +1,8 @@
 /** Reads that repeat while the tab is visible. Unlike a stream of events, they cost no more on a busy cluster. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { pageMax } from "../../protocol/paths.js";
+import { pageMax } from "../../protocol/http/paths.js";
 import type { SlctError } from "../../sdk/client.js";
-import type { Call } from "../../sdk/client/transport.js";
+import type { Call } from "../../sdk/client/http/transport.js";
 import { cell } from "./cell.js";
 import { readJson } from "./json.js";
 import { logIndex, requester, scopes } from "./session.js";

@@ -1,6 +1,6 @@
 /** Reads what each namespace has for itself, such as its limits and its schedules. */
 import { namespaceOf } from "../../protocol/frozen/names.js";
-import type { NamespacesOut } from "../../protocol/inspection.js";
+import type { NamespacesOut } from "../../protocol/http/inspection.js";
 import type { Get } from "./live.js";
 import { scopes } from "./session.js";
 

@@ -1,7 +1,7 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
 import { isEnd } from "../../runs/views/summary.js";
-import { runPath } from "../../protocol/paths.js";
-import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
+import { runPath } from "../../protocol/http/paths.js";
+import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.js";
 import type { SlctError } from "../../sdk/client.js";
 import { pace, useLive, type Get } from "./live.js";
 import { readOnce } from "./session.js";

@@ -1,8 +1,8 @@
 /** Turns the filters of the list of runs into requests, and counts the runs that pass them. */
 import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { present } from "../../protocol/frozen/present.js";
-import { mergedWarnings, type RunCountOut } from "../../protocol/queries.js";
-import { runStatuses, type RunStatusFilter } from "../../protocol/runs.js";
+import { mergedWarnings, type RunCountOut } from "../../protocol/http/queries.js";
+import { runStatuses, type RunStatusFilter } from "../../protocol/http/runs.js";
 import type { Get } from "./live.js";
 import { scopes } from "./session.js";
 import { countsOf, readRunCounts, type RunFilter } from "./summary.js";

@@ -1,9 +1,9 @@
 /** The connection to the node that served the page: the token, its rights, and requests. */
 import { createClient, type SlctError } from "../../sdk/client.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { Requester } from "../../sdk/client/request.js";
-import { Transport, type Call } from "../../sdk/client/transport.js";
-import type { TokenOut } from "../../protocol/inspection.js";
+import { Requester } from "../../sdk/client/http/request.js";
+import { Transport, type Call } from "../../sdk/client/http/transport.js";
+import type { TokenOut } from "../../protocol/http/inspection.js";
 import { cell } from "./cell.js";
 import { readJson } from "./json.js";
 import { arrival, forgetPerson, signedInPerson } from "./sign-in.js";

@@ -3,7 +3,7 @@ import * as oauth from "oauth4webapi";
 import { discover, isProtected, requestOptions } from "../../login/issuer.js";
 import { clientOf, failureOf, loginOf, revoke, scopeAt, type Login, type Registration } from "../../login/login.js";
 import { SignedIn } from "../../login/signed-fetch.js";
-import type { SignInOut } from "../../protocol/sign-in.js";
+import type { SignInOut } from "../../protocol/http/sign-in.js";
 
 /** What the page remembers while the browser is at the issuer. */
 interface Departure extends Registration {

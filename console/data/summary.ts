@@ -1,12 +1,12 @@
 /** Counts by status, and what all views know of the cluster: its health, its holds and the findings. */
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { CountsOut, Status } from "../../protocol/responses.js";
+import type { CountsOut, Status } from "../../protocol/http/responses.js";
 import type { HealthOut } from "../../protocol/health.js";
-import type { HoldsOut } from "../../protocol/holds.js";
-import type { FindingOut } from "../../protocol/inspection.js";
+import type { HoldsOut } from "../../protocol/http/holds.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
 import { scopesOf } from "../../protocol/frozen/names.js";
-import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
+import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/http/runs.js";
 import { pace, readList, useLive, type Get } from "./live.js";
 import { looksLikeRun } from "./route.js";
 import { scopes, settings } from "./session.js";

@@ -1,6 +1,6 @@
 /** What a person can do to states and channels. The actions on runs: run/actions.tsx. */
-import { channelPath, statePath } from "../../protocol/paths.js";
-import type { ResultOut, StateOut } from "../../protocol/responses.js";
+import { channelPath, statePath } from "../../protocol/http/paths.js";
+import type { ResultOut, StateOut } from "../../protocol/http/responses.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { ignoring, isSlctError } from "../../sdk/values/errors.js";

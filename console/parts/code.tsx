@@ -1,8 +1,8 @@
 /** Selects as Go code, JSON as a tree, and requests as commands. */
 import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
-import { caseOps } from "../../protocol/case-ops.js";
-import type { CaseOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { CaseOut } from "../../protocol/http/responses.js";
 import { isBytes, isReference } from "../../protocol/large-values.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { token } from "../data/session.js";

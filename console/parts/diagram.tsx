@@ -1,7 +1,7 @@
 /** Draws who waits for whom. An arrow goes from the one that waits to what it waits for. */
 import { Graph, layout, type EdgeLabel, type GraphLabel, type NodeLabel } from "@dagrejs/dagre";
 import { useId, useMemo } from "preact/hooks";
-import type { LinkOut } from "../../protocol/inspection.js";
+import type { LinkOut } from "../../protocol/http/inspection.js";
 import { cell } from "../data/cell.js";
 import { channelUrl, runOrStateUrl } from "../data/route.js";
 

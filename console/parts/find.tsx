@@ -1,7 +1,7 @@
 /** Finds runs by a part of their IDs or by a label, and states and channels by their beginning. Enter opens the first. */
 import { useState } from "preact/hooks";
-import type { ChannelOut, StateOut } from "../../protocol/responses.js";
-import type { RunSummaryOut } from "../../protocol/runs.js";
+import type { ChannelOut, StateOut } from "../../protocol/http/responses.js";
+import type { RunSummaryOut } from "../../protocol/http/runs.js";
 import { pace, readList, startAt, useLive, type Get } from "../data/live.js";
 import { channelUrl, runOrStateUrl, searchUrl } from "../data/route.js";
 import { queryFor } from "../data/runs.js";

@@ -1,6 +1,6 @@
 /** The holds of the cluster, and the buttons that begin and end one. */
 import { splitId } from "../../protocol/frozen/names.js";
-import { holdText, releaseOutcome, scopeText, type HoldOut, type HoldsOut } from "../../protocol/holds.js";
+import { holdText, releaseOutcome, scopeText, type HoldOut, type HoldsOut } from "../../protocol/http/holds.js";
 import { isWorkflowName } from "../../protocol/names.js";
 import { mayWrite, readOnce, settings } from "../data/session.js";
 import { askToChange } from "./change.js";

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { isBytes, type Bytes, type Reference } from "../../protocol/large-values.js";
 import { byteCountText } from "../../runs/views/value-text.js";
-import { fromBase64 } from "../../sdk/values/bytes.js";
+import { fromBase64 } from "../../sdk/values/stored/bytes.js";
 import { excerpt } from "../data/json.js";
 import { requester } from "../data/session.js";
 import { showError } from "./dialog.js";

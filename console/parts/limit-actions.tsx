@@ -1,8 +1,8 @@
 /** What a person can do to a limit: the changes of `slct limit set` and `slct limit reset`. */
 import { splitId } from "../../protocol/frozen/names.js";
 import type { LimitOut, LimitsOut } from "../../protocol/limits.js";
-import { queryText } from "../../protocol/paths.js";
-import type { SetLimitBody } from "../../protocol/run-requests.js";
+import { queryText } from "../../protocol/http/paths.js";
+import type { SetLimitBody } from "../../protocol/http/run-requests.js";
 import { limitNameOf } from "../../runs/views/limits.js";
 import type { Sending } from "../data/change.js";
 import { mayWrite, readOnce } from "../data/session.js";

@@ -1,7 +1,7 @@
 /** Names, which are always links, and the wait line that joins them to a sentence. */
 import type { ComponentChild } from "preact";
-import type { Status } from "../../protocol/responses.js";
-import type { PartyOut } from "../../protocol/inspection.js";
+import type { Status } from "../../protocol/http/responses.js";
+import type { PartyOut } from "../../protocol/http/inspection.js";
 import { channelUrl, runOrStateUrl } from "../data/route.js";
 import { Icon } from "./icon.js";
 

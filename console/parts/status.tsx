@@ -1,6 +1,6 @@
 /** Counts by status that lead to their lists, and findings in a few words. */
-import type { FindingOut } from "../../protocol/inspection.js";
-import type { RunSummaryOut } from "../../protocol/runs.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
+import type { RunSummaryOut } from "../../protocol/http/runs.js";
 import { isAboutWait, useFinding, useSummary, type Counts } from "../data/summary.js";
 import { Icon, type Glyph } from "./icon.js";
 import { Button, Progress } from "./page.js";

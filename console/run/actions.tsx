@@ -1,8 +1,8 @@
 /** What a person can do to runs. */
 import { askWaitMs } from "../../runs/format/ask.js";
 import { requestNameIn } from "../../protocol/names.js";
-import { pageMax, runPath } from "../../protocol/paths.js";
-import type { AnsweredOut, BriefOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
+import { pageMax, runPath } from "../../protocol/http/paths.js";
+import type { AnsweredOut, BriefOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.js";
 import { interruptionSentence } from "../../runs/views/change-text.js";
 import { inboxesOf } from "../../runs/views/waiting.js";
 import { ignoring } from "../../sdk/values/errors.js";

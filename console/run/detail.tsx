@@ -1,13 +1,13 @@
 /** All that is known of one record of a timeline. */
 import { itemsText } from "../../runs/format/maps.js";
-import { kindText } from "../../runs/format/repair.js";
+import { kindText } from "../../runs/format/repairs/repair.js";
 import { useState } from "preact/hooks";
-import { statePath } from "../../protocol/paths.js";
+import { statePath } from "../../protocol/http/paths.js";
 import { tokensText } from "../../runs/views/timeline-tokens.js";
-import type { HistoryOut } from "../../protocol/inspection.js";
-import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
+import type { HistoryOut } from "../../protocol/http/inspection.js";
+import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/http/runs.js";
 import { isOpen } from "../../runs/views/time-spent.js";
-import { titleOf } from "../../runs/format/trace.js";
+import { titleOf } from "../../runs/format/values/trace.js";
 import { readableJson } from "../../runs/views/value-text.js";
 import { caseText } from "../../runs/views/waiting.js";
 import { excerpt } from "../data/json.js";

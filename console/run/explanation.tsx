@@ -1,12 +1,12 @@
 /** Draws the explanation of a run or a state: its sentences, and its actions as buttons and links. */
 import type { ComponentChild } from "preact";
 import type { Explanation } from "../../runs/views/explanation.js";
-import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
-import { runPath } from "../../protocol/paths.js";
+import type { WaitOut, WhyOut } from "../../protocol/http/inspection.js";
+import { runPath } from "../../protocol/http/paths.js";
 import type { Phrase, Time } from "../../runs/views/phrase.js";
-import type { RunOut, RunsOut } from "../../protocol/runs.js";
+import type { RunOut, RunsOut } from "../../protocol/http/runs.js";
 import type { Situation, Surroundings } from "../../runs/views/situation.js";
-import { readSurroundings } from "../../sdk/client/blockers.js";
+import { readSurroundings } from "../../sdk/client/runs/blockers.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runOrStateUrl, runsUrl, runUrl } from "../data/route.js";
 import { mayWrite, post, readOnce } from "../data/session.js";

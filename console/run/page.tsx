@@ -1,9 +1,9 @@
 /** The page of one run. */
 import { useEffect } from "preact/hooks";
 import { isRunData } from "../../runs/format/format.js";
-import { runPath, statePath } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/responses.js";
-import type { RunOut } from "../../protocol/runs.js";
+import { runPath, statePath } from "../../protocol/http/paths.js";
+import type { StateOut } from "../../protocol/http/responses.js";
+import type { RunOut } from "../../protocol/http/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { route, runsUrl, runUrl, stateUrl } from "../data/route.js";
 import { useRun } from "../data/run.js";

@@ -3,7 +3,7 @@ import { effectSentences, incompleteSentence, keysText, owedSentences } from "..
 import { setAsideSentence, unlistedSentence } from "../../runs/views/repair-text.js";
 import { hasUnlisted } from "../../runs/views/totals.js";
 import { isSlctError } from "../../sdk/values/errors.js";
-import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/runs.js";
+import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/http/runs.js";
 import type { Change, Outlook } from "../data/change.js";
 import { forceLabel, inOwnWords } from "../data/wording.js";
 import { Table, type Columns } from "../parts/table.js";

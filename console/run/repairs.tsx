@@ -1,9 +1,9 @@
 /** The repairs of a run. Each shows its dry run first. */
-import { runPath } from "../../protocol/paths.js";
-import type { BriefOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import { runPath } from "../../protocol/http/paths.js";
+import type { BriefOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/http/runs.js";
 import type { RepairAdvice } from "../../runs/views/advice.js";
 import { resetSentence, settledSentence } from "../../runs/views/change-text.js";
-import { randomHex } from "../../sdk/client/request.js";
+import { randomHex } from "../../sdk/client/http/request.js";
 import type { Sending } from "../data/change.js";
 import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";

@@ -1,9 +1,9 @@
 /** The top of a run's page: what the run does now or why it has stopped, what helps, and with whom it waits. */
 import { explain } from "../../runs/views/explanation.js";
-import { channelPath, statePath } from "../../protocol/paths.js";
-import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { channelPath, statePath } from "../../protocol/http/paths.js";
+import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/http/inspection.js";
 import { ownerOf } from "../../protocol/names.js";
-import type { LimitWaitOut, RunOut } from "../../protocol/runs.js";
+import type { LimitWaitOut, RunOut } from "../../protocol/http/runs.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl } from "../data/route.js";
 import { chainOf, Diagram } from "../parts/diagram.js";

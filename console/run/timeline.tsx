@@ -1,7 +1,7 @@
 /** The timeline of a run: one page as a waterfall, next to it the chosen record, and below it the values of the run. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { tokensOf, tokensText } from "../../runs/views/timeline-tokens.js";
-import type { RecordOut, RunOut, TimelineOut } from "../../protocol/runs.js";
+import type { RecordOut, RunOut, TimelineOut } from "../../protocol/http/runs.js";
 import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../runs/views/time-spent.js";
 import type { SlctError } from "../../sdk/client.js";
 import { stepUrl } from "../data/route.js";

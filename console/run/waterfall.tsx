@@ -1,6 +1,6 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
 import { itemsText } from "../../runs/format/maps.js";
-import { kindText } from "../../runs/format/repair.js";
+import { kindText } from "../../runs/format/repairs/repair.js";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { tokensText } from "../../runs/views/timeline-tokens.js";

@@ -1,10 +1,10 @@
 /** One channel: senders, places and receivers, and what has passed through it. */
 import { ownerOf } from "../../protocol/names.js";
-import { channelPath, pageMax } from "../../protocol/paths.js";
-import type { ChannelOut } from "../../protocol/responses.js";
+import { channelPath, pageMax } from "../../protocol/http/paths.js";
+import type { ChannelOut } from "../../protocol/http/responses.js";
 import { changesByHand, type ChannelChange } from "../../runs/format/internal.js";
 import { isSlctError } from "../../sdk/client.js";
-import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/http/inspection.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { route, searchUrl, urlWith } from "../data/route.js";
 import { mayWrite } from "../data/session.js";

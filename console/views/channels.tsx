@@ -1,5 +1,5 @@
 /** All channels that have places, values or a queue, or are closed. */
-import type { ChannelOut } from "../../protocol/responses.js";
+import type { ChannelOut } from "../../protocol/http/responses.js";
 import { startAt } from "../data/live.js";
 import { route } from "../data/route.js";
 import { rights } from "../data/session.js";

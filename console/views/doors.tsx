@@ -1,6 +1,6 @@
 /** What comes before the overview: the sign-in, and a cluster without states. */
 import { useEffect, useState } from "preact/hooks";
-import type { SignInOut } from "../../protocol/sign-in.js";
+import type { SignInOut } from "../../protocol/http/sign-in.js";
 import { person, signIn, signInProblem, token } from "../data/session.js";
 import { goToIssuer } from "../data/sign-in.js";
 import { Command } from "../parts/code.js";

@@ -1,5 +1,5 @@
 /** The wait-for graph. It draws each finding, and folds all other waits into groups of similar names. */
-import type { FindingOut, GroupOut } from "../../protocol/inspection.js";
+import type { FindingOut, GroupOut } from "../../protocol/http/inspection.js";
 import { pace, readList, useLive } from "../data/live.js";
 import { searchUrl } from "../data/route.js";
 import { isAboutWait, useSummary } from "../data/summary.js";

@@ -1,7 +1,7 @@
 /** The history of a state: its last changes. */
-import { statePath } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/responses.js";
-import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/inspection.js";
+import { statePath } from "../../protocol/http/paths.js";
+import type { StateOut } from "../../protocol/http/responses.js";
+import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/http/inspection.js";
 import { pace, useLive } from "../data/live.js";
 import { route, setQuery } from "../data/route.js";
 import { Icon, type Glyph } from "../parts/icon.js";

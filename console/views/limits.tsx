@@ -1,9 +1,9 @@
 /** The limits of workflows, steps, activities and takes, and who waits at each. */
 import { rulePrefix } from "../../protocol/frozen/limits.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import type { KeyUseOut, UseOut } from "../../protocol/inspection.js";
+import type { KeyUseOut, UseOut } from "../../protocol/http/inspection.js";
 import type { LimitsOut } from "../../protocol/limits.js";
-import { statePath } from "../../protocol/paths.js";
+import { statePath } from "../../protocol/http/paths.js";
 import { boundOutText, limitNameOf, limitRows, limitTexts, type LimitRow } from "../../runs/views/limits.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { moreText, readSpaces } from "../data/namespaces.js";

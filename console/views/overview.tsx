@@ -1,8 +1,8 @@
 /** Whether anything needs a person, and how the cluster does. */
 import { useRef } from "preact/hooks";
-import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
+import type { ClusterOut, NodeOut } from "../../protocol/http/responses.js";
 import { backupText } from "../../protocol/backup.js";
-import type { FindingOut } from "../../protocol/inspection.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, limitUrl, looksLikeRun, runOrStateUrl, runsUrl } from "../data/route.js";
 import { mayWrite, rights, scopes } from "../data/session.js";

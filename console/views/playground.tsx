@@ -1,7 +1,7 @@
 /** Runs one select on the cluster, and shows it as code and as a request. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { caseOps } from "../../protocol/case-ops.js";
-import type { Json, ResultOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { Json, ResultOut } from "../../protocol/http/responses.js";
 import { ignoring } from "../../sdk/values/errors.js";
 import { Attempt, type Sending } from "../data/change.js";
 import { readJson, valueOf } from "../data/json.js";

@@ -1,7 +1,7 @@
 /** The list of runs, with counts, filters that are kept in the address, and actions on marked rows. */
 import { useMemo } from "preact/hooks";
-import type { FoundRunOut } from "../../protocol/queries.js";
-import { runStatuses, statusFilters, type RunStatusFilter, type RunSummaryOut } from "../../protocol/runs.js";
+import type { FoundRunOut } from "../../protocol/http/queries.js";
+import { runStatuses, statusFilters, type RunStatusFilter, type RunSummaryOut } from "../../protocol/http/runs.js";
 import { isEnd } from "../../runs/views/summary.js";
 import { excerpt } from "../data/json.js";
 import { pace, startAt, useLive } from "../data/live.js";

@@ -1,9 +1,9 @@
 /** The schedules of all namespaces, and what waits because of each. */
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { prefixOf, scheduleName } from "../../protocol/names.js";
-import { pageMax, runPath, statePath } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/responses.js";
-import type { RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import { pageMax, runPath, statePath } from "../../protocol/http/paths.js";
+import type { StateOut } from "../../protocol/http/responses.js";
+import type { RunOut, RunSummaryOut } from "../../protocol/http/runs.js";
 import { queuedName } from "../../runs/format/internal.js";
 import { isTimeOfKey } from "../../runs/format/schedule-keys.js";
 import { scheduleIn, scheduleTexts } from "../../runs/views/schedules.js";

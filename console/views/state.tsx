@@ -1,10 +1,10 @@
 /** One state as the node stores it: why it waits, its selects, its history and its values. */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { isRunData } from "../../runs/format/format.js";
-import { statePath } from "../../protocol/paths.js";
-import type { SelectOut, StateOut } from "../../protocol/responses.js";
+import { statePath } from "../../protocol/http/paths.js";
+import type { SelectOut, StateOut } from "../../protocol/http/responses.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
-import type { WhyOut } from "../../protocol/inspection.js";
+import type { WhyOut } from "../../protocol/http/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl, searchUrl } from "../data/route.js";

@@ -1,5 +1,5 @@
 /** The list of states, with counts, a filter, and actions on marked rows. */
-import type { StateOut } from "../../protocol/responses.js";
+import type { StateOut } from "../../protocol/http/responses.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { excerpt } from "../data/json.js";
 import { pace, startAt, useLive } from "../data/live.js";

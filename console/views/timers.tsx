@@ -1,10 +1,10 @@
 /** What fires next. */
 import { useEffect, useState } from "preact/hooks";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import type { TimerOut } from "../../protocol/inspection.js";
+import type { TimerOut } from "../../protocol/http/inspection.js";
 import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
-import { runPath } from "../../protocol/paths.js";
-import type { RunOut } from "../../protocol/runs.js";
+import { runPath } from "../../protocol/http/paths.js";
+import type { RunOut } from "../../protocol/http/runs.js";
 import { pace, readList, useLive } from "../data/live.js";
 import { scheduleUrl } from "../data/route.js";
 import { readOnce } from "../data/session.js";

@@ -1,8 +1,8 @@
 /** The top of a state's page: why the state does not continue, and what helps. */
-import type { StateOut } from "../../protocol/responses.js";
+import type { StateOut } from "../../protocol/http/responses.js";
 import { explain } from "../../runs/views/explanation.js";
 import { isRunData } from "../../runs/format/format.js";
-import type { WhyOut } from "../../protocol/inspection.js";
+import type { WhyOut } from "../../protocol/http/inspection.js";
 import { runOf } from "../../runs/format/run.js";
 import { awaitedText } from "../../runs/views/waiting.js";
 import { useFinding } from "../data/summary.js";

@@ -1,6 +1,6 @@
 /** The queues of runs, and the workers that poll them. */
 import { isOfLimit } from "../../protocol/frozen/limits.js";
-import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
+import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/http/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl } from "../data/route.js";
 import { scopes } from "../data/session.js";

@@ -4,7 +4,7 @@
  * Only runs/format/format.ts calls this file. It describes stored data, and does not change when sdk/ai/ does.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Path, StepNotes, StepSummary } from "../../runs/format/run.js";
 
 const modelLabel = "step model";

@@ -2,7 +2,7 @@
  * What the scheduler of 0.2.0 has stored. It keeps only its last two runs, and queues a run behind a single other one.
  */
 import type { RunContext } from "../../sdk/workflow/context.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { queuedName } from "../../runs/format/internal.js";
 import { define } from "../../sdk/workflow/definition.js";
 import type { Run } from "../../sdk/library/schedules/overlap.js";

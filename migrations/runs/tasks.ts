@@ -1,7 +1,7 @@
 /**
  * Recognizes the tasks that release 0.1.0 has started. Their data lacks the field `task`.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { RunningData } from "../../runs/format/run.js";
 
 interface Known {

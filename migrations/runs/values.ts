@@ -4,7 +4,7 @@
  */
 import { containsForm, isForm, mapped, plainView, unescaped, type Form } from "../../protocol/forms.js";
 import { isEscaped } from "../../protocol/large-values.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { isEnvelope, type Envelope, type Path, type RunningData } from "../../runs/format/run.js";
 
 /**

@@ -48,15 +48,9 @@ PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package be
 import importlib as _importlib
 import typing as _typing
 
-from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
-from ._classes import register_form
-from ._client import AsyncClient, AsyncRun, Client, Run
-from ._codec import Codec, encrypted
-from ._embedded import Embedded, embed
-from ._errors import Failure, SlctError
-from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall
-from ._release import RELEASE as _RELEASE
-from ._responses import (
+from ._client.cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
+from ._client.client import AsyncClient, AsyncRun, Client, Run
+from ._client.responses import (
     Attempt,
     ChangedRuns,
     ChannelInfo,
@@ -73,11 +67,16 @@ from ._responses import (
     Status,
     Total,
 )
-from ._schedules import ScheduleInfo
-from ._streams import Published
-from ._task import Task
-from ._worker import Worker
-from ._workflows.blocking import block
+from ._client.schedules import ScheduleInfo
+from ._client.streams import Published
+from ._embedded import Embedded, embed
+from ._errors import Failure, SlctError
+from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall
+from ._release import RELEASE as _RELEASE
+from ._values.classes import register_form
+from ._values.codec import Codec, encrypted
+from ._worker.task import Task
+from ._worker.worker import Worker
 from ._workflows.calls import (
     Child,
     Promise,
@@ -96,14 +95,15 @@ from ._workflows.calls import (
 from ._workflows.check import Checked, CheckReport, Finding, check
 from ._workflows.context import defer, info, log, now, random, scheduled_at, set_vars, since, uuid
 from ._workflows.definitions import Batch, Debounce, Limit, Schedule, Workflow, workflow
-from ._workflows.execution import Info
 from ._workflows.loops import Done, loop
 from ._workflows.maps import map
 from ._workflows.publishing import publish
+from ._workflows.replay.blocking import block
+from ._workflows.replay.execution import Info
 from ._workflows.selects import Request, free, idle, inbox, request, select
-from ._workflows.step_context import StepContext, current_step
-from ._workflows.step_definitions import Retry
-from ._workflows.steps import Step, step
+from ._workflows.steps.context import StepContext, current_step
+from ._workflows.steps.definitions import Retry
+from ._workflows.steps.steps import Step, step
 
 __version__ = _RELEASE
 

@@ -21,12 +21,12 @@ from typing import Any, TypeAlias, TypeVar
 
 from slct_command import HELP, find_command
 
-from ._client import AsyncClient, BaseClient, Client
-from ._codec import Codec
+from ._client.client import AsyncClient, BaseClient, Client
 from ._errors import SlctError
+from ._http.request import Duration
+from ._http.settings import Address
 from ._interceptors import Interceptor
-from ._request import Duration
-from ._settings import Address
+from ._values.codec import Codec
 
 log = logging.getLogger("slct")
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 from types import FrameType, FunctionType, TracebackType
 from typing import Any
 
-from ._decode import shown
 from ._errors import ATTRIBUTES, Failure
+from ._values.decode import shown
 
 # `name (file:line:column)`. The name and the column are optional.
 _FRAME = re.compile(r"(?:(?P<name>.*?) \()?(?P<file>.*?):(?P<line>\d{1,9})(?::\d+)?\)?")

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from ._encode import encode_with_forms
 from ._errors import ATTRIBUTES, Failure, SlctError
-from ._forms import is_form
+from ._values.encode import encode_with_forms
+from ._values.forms import is_form
 
 _COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
 # The most classes that are sent for one exception.

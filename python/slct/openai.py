@@ -14,7 +14,7 @@ from contextlib import aclosing, contextmanager, nullcontext, suppress
 from email.utils import parsedate_to_datetime
 from typing import Any
 
-from ._workflows import agent_releases
+from ._workflows.agent import releases as agent_releases
 
 try:
     import agents
@@ -30,14 +30,15 @@ from openai import AsyncOpenAI
 from openai.types import responses
 
 from ._errors import Failure, SlctError
-from ._request import Duration
-from ._workflows import agent_tracing, chat_streams, nested_agents, tool_errors
-from ._workflows.call_ids import with_given_ids, with_unique_ids
-from ._workflows.execution import current
-from ._workflows.step_context import current_step
-from ._workflows.step_definitions import Retry
-from ._workflows.steps import step
-from ._workflows.wire import Wire
+from ._http.request import Duration
+from ._workflows.agent import chat_streams, nested_agents, tool_errors
+from ._workflows.agent import tracing as agent_tracing
+from ._workflows.agent.call_ids import with_given_ids, with_unique_ids
+from ._workflows.replay.execution import current
+from ._workflows.session.wire import Wire
+from ._workflows.steps.context import current_step
+from ._workflows.steps.definitions import Retry
+from ._workflows.steps.steps import step
 
 __all__ = ["Durable", "approval_inbox", "as_failures"]
 

@@ -7,11 +7,11 @@ import pytest
 
 import slct
 from programs import ROOT
-from slct._codecs import Codecs, shown_error, stored_error
+from slct._client.runs import Caller
+from slct._client.schedules import trigger_schedule
+from slct._http.request import NodeResponse
 from slct._interceptors import Hooks
-from slct._request import NodeResponse
-from slct._runs import Caller
-from slct._schedules import trigger_schedule
+from slct._values.codecs import Codecs, shown_error, stored_error
 
 SHARED = json.loads((ROOT / "test/sdk/codec/vectors.json").read_text())
 KEY = bytes.fromhex(SHARED["key"])

@@ -16,11 +16,11 @@ import pytest
 
 import slct
 from programs import PATIENCE, wait_for
-from slct import _runs
-from slct._cases import write_case
-from slct._failover import Failed, Failover, Nodes, Response, read_response
-from slct._request import Namespace, NodeResponse, Request
-from slct._turns import Turns
+from slct._client import runs as _runs
+from slct._client.cases import write_case
+from slct._http.failover import Failed, Failover, Nodes, Response, read_response
+from slct._http.request import Namespace, NodeResponse, Request
+from slct._http.turns import Turns
 
 OK = Response(200, {}, b"{}")
 SILENT = Failed(slct.SlctError("unreachable", "no response"))

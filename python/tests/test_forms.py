@@ -16,10 +16,10 @@ import pytest
 
 import slct
 from random_values import Colour, Doubling, Offer, Price, described, draw
-from slct._decode import Reading, decode, decode_as
-from slct._encode import encode, encode_with_forms
-from slct._forms import revive
-from slct._large import pack
+from slct._values.decode import Reading, decode, decode_as
+from slct._values.encode import encode, encode_with_forms
+from slct._values.forms import revive
+from slct._values.large import pack
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=timezone.utc)
 OWN = Reading(is_own=True)

@@ -25,6 +25,6 @@ def imports_of(file, modules):
 def test_the_modules_have_no_import_cycle():
     modules = {name_of(file): file for file in PACKAGE.rglob("*.py")}
     graph = {name: set(imports_of(file, modules)) & modules.keys() for name, file in modules.items()}
-    assert "slct._workflows.execution" in graph["slct._workflows.turns"]
+    assert "slct._workflows.replay.execution" in graph["slct._workflows.replay.turns"]
     # It raises an error that names the modules of a cycle.
     graphlib.TopologicalSorter(graph).prepare()

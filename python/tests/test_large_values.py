@@ -12,10 +12,10 @@ import pytest
 
 import slct
 from programs import PATIENCE, ROOT, running, wait_for
-from slct._decode import decode
-from slct._encode import encode
-from slct._forms import is_reference, revive
-from slct._large import MEBIBYTE, VALUE_BYTES_MAX, pack
+from slct._values.decode import decode
+from slct._values.encode import encode
+from slct._values.forms import is_reference, revive
+from slct._values.large import MEBIBYTE, VALUE_BYTES_MAX, pack
 
 TEXT = "é" * 200_000
 BINARY = bytes(range(256)) * 2000

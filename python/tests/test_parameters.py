@@ -9,7 +9,7 @@ import pytest
 
 import slct
 from slct import Task as Attempt
-from slct._activity import Activity
+from slct._worker.activity import Activity
 
 TASK = slct.Task()
 

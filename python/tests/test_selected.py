@@ -3,9 +3,9 @@
 import dataclasses
 
 import slct
-from slct._cases import SelectedInWorkflow
-from slct._decode import decode
-from slct._encode import encode
+from slct._client.cases import SelectedInWorkflow
+from slct._values.decode import decode
+from slct._values.encode import encode
 
 
 def test_the_select_of_a_client_has_three_fields():

@@ -13,7 +13,7 @@ import pytest
 
 import slct
 from programs import PATIENCE, ROOT, running
-from slct._settings import read_settings
+from slct._http.settings import read_settings
 
 SECRET = "slct_" + "s" * 40
 needs_workflows = pytest.mark.skipif(sys.version_info < (3, 11), reason="workflows need Python 3.11")

@@ -22,9 +22,9 @@ from typing_extensions import LiteralString, NotRequired, ReadOnly, Required, Ty
 
 import slct
 from programs import PATIENCE, ROOT
-from slct._decode import WHOLE, check_readable, decode, decode_as
-from slct._encode import DEPTH_MAX, encode, encode_with_forms
-from slct._forms import revive
+from slct._values.decode import WHOLE, check_readable, decode, decode_as
+from slct._values.encode import DEPTH_MAX, encode, encode_with_forms
+from slct._values.forms import revive
 
 
 class Colour(Enum):
@@ -403,7 +403,7 @@ def test_hints_are_read_without_pydantic():
     program = """
 import sys, typing, annotated_types
 sys.modules["pydantic"] = None
-from slct._decode import decode
+from slct._values.decode import decode
 Row = typing.TypedDict("Row", {"n": typing.Annotated[float, annotated_types.Gt(0)]})
 print(decode({"n": 1}, Row | str, "input"))
 """

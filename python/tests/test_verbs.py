@@ -89,7 +89,7 @@ def test_a_paused_run_is_resumed(client):
 
 
 def test_a_filter_tells_each_run_once_over_several_pages(client, name, monkeypatch):
-    monkeypatch.setattr("slct._changes.CHANGED_MAX", 2)
+    monkeypatch.setattr("slct._client.changes.CHANGED_MAX", 2)
     runs = [client.start(name, id=f"{n}", version=1 + n // 3, labels={"team": team}) for n, team in enumerate("aaab")]
     for _ in range(2):
         told = client.change_runs("tell", type=name, labels={"team": "a"}, inbox="stop", request_id=name)

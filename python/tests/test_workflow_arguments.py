@@ -6,9 +6,9 @@ from dataclasses import dataclass, field, replace
 import pytest
 from pydantic import BaseModel
 
-from slct._workflows.arguments import Arguments
-from slct._workflows.large_arguments import LargeArguments
-from slct._workflows.plain_data import hash_of
+from slct._workflows.steps.arguments import Arguments
+from slct._workflows.steps.large_arguments import LargeArguments
+from slct._workflows.steps.plain_data import hash_of
 from turns import Played, echo, value
 
 COUNT = 100

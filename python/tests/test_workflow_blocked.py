@@ -11,7 +11,7 @@ import pytest
 
 import slct
 from programs import PATIENCE, ROOT, running, wait_for
-from slct import _progress
+from slct._worker import progress as _progress
 
 
 @pytest.fixture
@@ -150,8 +150,8 @@ def test_workflow_code_that_blocks_pauses_its_run(work, gate, is_async):
 
 
 PROGRAM = """
-import ctypes, slct, slct._progress
-slct._progress.BLOCKED_MAX = 3
+import ctypes, slct, slct._worker.progress
+slct._worker.progress.BLOCKED_MAX = 3
 worker = slct.Worker(slct.Client(), grace=0)
 
 @worker.activity("q")

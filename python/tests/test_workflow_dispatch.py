@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import slct
-from slct._request import Request
+from slct._http.request import Request
 
 
 @slct.workflow(version=1)

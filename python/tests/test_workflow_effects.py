@@ -24,7 +24,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from slct._workflows import effects, guard
+from slct._workflows.guard import effects, guard
 from turns import Played
 
 # This driver is like psycopg, whose I/O is compiled code.

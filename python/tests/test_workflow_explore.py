@@ -9,7 +9,7 @@ from contextlib import suppress
 import pytest
 
 import slct
-from slct._workflows.execution import Execution
+from slct._workflows.replay.execution import Execution
 from slct.testing import ExplorationFailed
 
 

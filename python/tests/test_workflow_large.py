@@ -8,8 +8,8 @@ import pytest
 
 import slct
 from programs import PATIENCE, ROOT, running, wait_for
-from slct._forms import is_reference
-from slct._large import MEBIBYTE, VALUE_BYTES_MAX
+from slct._values.forms import is_reference
+from slct._values.large import MEBIBYTE, VALUE_BYTES_MAX
 
 with_store = pytest.mark.slct_large_values
 

@@ -7,7 +7,7 @@ from prometheus_client import CollectorRegistry
 
 import slct
 from programs import PATIENCE, ROOT, wait_for
-from slct._metrics import BOUNDS, SERIES_MAX, metrics_in
+from slct._worker.metrics import BOUNDS, SERIES_MAX, metrics_in
 
 RETRY = slct.Retry(first=0.01)
 
@@ -27,7 +27,7 @@ def test_the_names_labels_and_bounds_are_those_of_typescript():
     rows = re.findall(r"^\| `(slct_worker_\w+)` \| (\w+) \| (.*?) \|", page, re.MULTILINE)
     documented = {(name.removesuffix("_total"), kind, *re.findall(r"\w+", labels)) for name, kind, labels in rows}
     assert {(one.name, one.type, *one.samples[-1].labels) for one in registry.collect()} == documented
-    assert f"[{', '.join(map(str, BOUNDS))}, Infinity]" in (ROOT / "sdk/worker/metrics.ts").read_text()
+    assert f"[{', '.join(map(str, BOUNDS))}, Infinity]" in (ROOT / "sdk/worker/telemetry/metrics.ts").read_text()
 
 
 def test_names_with_ids_do_not_let_a_metric_grow():

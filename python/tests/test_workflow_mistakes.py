@@ -18,7 +18,8 @@ from multiprocessing.pool import ThreadPool
 import pytest
 
 import slct
-from slct._workflows import execution, guard
+from slct._workflows.guard import guard
+from slct._workflows.replay import execution
 from turns import CANCEL, Played, echo, error, value
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")

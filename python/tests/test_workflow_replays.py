@@ -19,9 +19,9 @@ import pytest
 
 import slct
 from programs import ROOT
-from slct._forms import plain, revive
-from slct._workflows.arguments import Arguments
-from slct._workflows.plain_data import hash_of
+from slct._values.forms import plain, revive
+from slct._workflows.steps.arguments import Arguments
+from slct._workflows.steps.plain_data import hash_of
 from turns import Played, echo, error, value
 
 pydantic = pytest.importorskip("pydantic")
@@ -356,7 +356,7 @@ def test_a_task_gives_its_step_the_list_of_the_call(slct_cluster):
 
 def test_a_hash_is_the_same_in_every_process():
     data = "[{'b', 'a', 'c'}, {'y': 1.5, 'x': None}, b'1', '\\U0001fae8', object(), date(2020, 1, 2), UUID(int=1)]"
-    imports = "from datetime import date; from uuid import UUID; from slct._workflows.plain_data import hash_of"
+    imports = "from datetime import date; from uuid import UUID; from slct._workflows.steps.plain_data import hash_of"
     command = [sys.executable, "-c", f"{imports}; print(hash_of({data}, 'salt'))"]
     environment = os.environ | {"PYTHONPATH": str(ROOT / "python"), "PYTHONHASHSEED": "random"}
     assert subprocess.check_output(command, env=environment, text=True).strip() == "9105768b"

@@ -7,7 +7,7 @@ import pytest
 
 import slct
 from programs import PATIENCE, wait_for
-from slct._workflows import thread_queue
+from slct._workflows.steps import thread_queue
 from test_workflow_worker import Relay
 
 ONCE = slct.Retry(attempts=1)

@@ -19,9 +19,9 @@ import pytest
 
 import slct
 from programs import ROOT, manual_blocks
-from slct._workflows.executions import THREADS_KEPT_MAX
 from slct._workflows.failures import read_failure, write_error
-from slct._workflows.responses import PartReader, ResponseReader
+from slct._workflows.replay.executions import THREADS_KEPT_MAX
+from slct._workflows.session.responses import PartReader, ResponseReader
 from turns import BYTES_MAX, CANCEL, CANCELLED, Played, echo, error, plain, value
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")

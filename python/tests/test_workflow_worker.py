@@ -19,7 +19,7 @@ import pytest
 
 import slct
 from programs import PATIENCE, ROOT, free_ports, running, wait_for
-from slct._workflows.attempts import REPUBLISH_BYTES_MAX
+from slct._workflows.steps.attempts import REPUBLISH_BYTES_MAX
 
 
 class Relay(ExitStack):

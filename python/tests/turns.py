@@ -3,9 +3,9 @@
 import json
 
 import slct
-from slct._forms import revive
+from slct._values.forms import revive
 from slct._workflows.definitions import Definitions
-from slct._workflows.executions import Executions
+from slct._workflows.replay.executions import Executions
 
 CANCELLED = {"Message": "stop", "Code": "cancelled"}
 CANCEL = {"Cancel": CANCELLED}

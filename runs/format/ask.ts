@@ -5,7 +5,7 @@
  * replies by closing a channel that the request names.
  */
 import { replyChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
-import type { CaseBody } from "../../protocol/requests.js";
+import type { CaseBody } from "../../protocol/http/requests.js";
 import type { StoredSignal, Stored, WrittenError } from "./run.js";
 
 /** How long a caller waits by default. */

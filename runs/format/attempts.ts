@@ -3,11 +3,11 @@
  * same step. So both use this file for its idempotency key, its backoff, and what follows the end of an attempt.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
-import { keyName, type Work } from "./key-owners.js";
+import type { Json } from "../../protocol/http/responses.js";
+import { keyName, type Work } from "./repairs/key-owners.js";
 import { inRound, keySeed, Random } from "./random.js";
 import type { JournalEntry, RunningData, StepRetry, Try, WrittenError } from "./run.js";
-import { shortError } from "./shorten.js";
+import { shortError } from "./values/shorten.js";
 
 /** How often a step is tried, and with which pauses. */
 export interface Backoff {

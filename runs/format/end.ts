@@ -4,11 +4,11 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import { endedFormat, readAs } from "./format.js";
-import { hashToKeep, type WithInput } from "./input-hash.js";
+import { hashToKeep, type WithInput } from "./values/input-hash.js";
 import { inboxChannel } from "../../protocol/names.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Completion, DoneData, JournalEntry, RunningData } from "./run.js";
-import type { RunStatus } from "../../protocol/runs.js";
+import type { RunStatus } from "../../protocol/http/runs.js";
 
 export interface End {
   readonly status: Extract<RunStatus, "completed" | "failed" | "cancelled" | "terminated">;

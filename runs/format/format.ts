@@ -8,14 +8,14 @@
 import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "../../migrations/runs/agents.js";
 import { forPreviousWorkers, layoutOf, upgraded, withoutOldFields } from "../../migrations/runs/data.js";
 import { withUnknownLoops } from "../../migrations/runs/loops.js";
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { containsForm } from "../../protocol/forms.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
 import type { MovedVar, ReplacedVars, SharedVar, VarChange, VarPath } from "./run.js";
-import { withSpilledValues } from "./spill.js";
+import { withSpilledValues } from "./values/spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
 
@@ -217,7 +217,7 @@ export interface EffectEntry {
   readonly bugs: number | undefined;
 }
 
-/** An entry that the code has not asked for: see `marks` in run.ts, owed.ts and spill.ts. */
+/** An entry that the code has not asked for: see `marks` in run.ts, repairs/owed.ts and values/spill.ts. */
 export interface MarkEntry {
   readonly kind: "mark";
   /** The runs whose results the code still waited for when it failed. */

@@ -6,7 +6,7 @@
  */
 import { errorOf } from "./format.js";
 import type { MapNote, PastEntry, RunNotes } from "./run.js";
-import type { ItemsOut } from "../../protocol/runs.js";
+import type { ItemsOut } from "../../protocol/http/runs.js";
 
 /** Whether the operation is inside one of these maps. */
 export function isInMap(maps: RunNotes["maps"], op: string): boolean {

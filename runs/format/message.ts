@@ -2,13 +2,13 @@
  * The first turn of a message to an object. Its sender does this turn, so that the entry that stores the message also sends
  * it, and messages keep their order.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { inlineBytesMax, isHidden } from "../../protocol/large-values.js";
 import { inboxChannel, isMessage, objectOf, promiseChannel, scheduleName, typeOf } from "../../protocol/names.js";
-import type { CallbackBody, SpawnBody } from "../../protocol/requests.js";
-import type { Json } from "../../protocol/responses.js";
+import type { CallbackBody, SpawnBody } from "../../protocol/http/requests.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { readAs, writeRun } from "./format.js";
 import { labelOf } from "./operation.js";
 import { keySeed, secret } from "./random.js";

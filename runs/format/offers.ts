@@ -1,7 +1,7 @@
 /**
  * An offer is a select of a run that sends or receives at a shared channel.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { isSharedChannel } from "../../protocol/frozen/names.js";
 
 interface Shape {

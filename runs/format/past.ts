@@ -7,7 +7,7 @@ import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.js";
 import { isFolded } from "./maps.js";
 import { stepNameIn } from "./operation.js";
 import type { Past, PastEntry, RunNotes } from "./run.js";
-import { shortError } from "./shorten.js";
+import { shortError } from "./values/shorten.js";
 
 const entriesMax = 20;
 /** The entries may have this many characters of JSON together. */

@@ -67,7 +67,7 @@ export function keySeed(seed: string): string {
   return seed.slice(-32);
 }
 
-/** The data with the seed of the keys that follow these signals (sdk/interpreter/messages.ts). */
+/** The data with the seed of the keys that follow these signals (sdk/interpreter/steps/messages.ts). */
 export function afterMessages<Data extends { readonly seed: string }>(data: Data, messages: string | undefined): Data {
   return messages === undefined ? data : { ...data, seed: secret(keySeed(data.seed), "messages", messages) };
 }

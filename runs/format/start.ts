@@ -2,15 +2,15 @@
  * A new run: its first data, and the state that holds it. The caller brings the ID (`runId` in protocol/names.ts) and a random seed,
  * and applies codecs to the data.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, SelectOut } from "../../protocol/responses.js";
-import { isHistoryLink } from "./history.js";
+import type { Json, SelectOut } from "../../protocol/http/responses.js";
+import { isHistoryLink } from "./values/history.js";
 import { formatFor } from "./format.js";
 import { replacedReason } from "../../protocol/frozen/limits.js";
 import { cancelChannel, endChannel, namespaceOf, cancelSelect } from "../../protocol/frozen/names.js";
 import { ownChannels } from "../../protocol/names.js";
-import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "../../protocol/requests.js";
+import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "../../protocol/http/requests.js";
 import { startSelect } from "./run.js";
 import type { RunHeaders, RunningData, StoredInput, TaskInput, WrittenError } from "./run.js";
 

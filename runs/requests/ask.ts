@@ -1,13 +1,13 @@
 /** Asks a run, and waits for its reply. runs/format/ask.ts has the format. */
-import { caseOps } from "../../protocol/case-ops.js";
-import type { ResultOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { ResultOut } from "../../protocol/http/responses.js";
 import { replyIn, endedText, notTakenText, takenText, type AskReply, type Question } from "../format/ask.js";
 import { explainBriefly } from "../views/explanation.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { replyChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "../../protocol/names.js";
 import { isHidden } from "../../protocol/large-values.js";
-import type { CaseBody } from "../../protocol/requests.js";
+import type { CaseBody } from "../../protocol/http/requests.js";
 import { isEnvelope, startSelect, wakeSelect } from "../format/run.js";
 import { wouldMove } from "../../protocol/serves.js";
 import type { RunView } from "../views/summary.js";

@@ -3,14 +3,14 @@
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
+import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/http/runs.js";
 import { defaultStatus, isEnd, type RunView } from "../views/summary.js";
 import { hasUnlisted, summed } from "../views/totals.js";
 import { isRepeated, requestIdFor } from "./change.js";
 import { cancel, terminate } from "./end.js";
-import { findRuns } from "./list.js";
-import { isPlanned, planChanged } from "./plans.js";
-import { repair } from "./repairs.js";
+import { findRuns } from "./reads/list.js";
+import { isPlanned, planChanged } from "./repairs/plans.js";
+import { repair } from "./repairs/repairs.js";
 import type { RunSearch, StateApi } from "./service.js";
 import { apart, checkChange, withRun } from "./states.js";
 import { tell, type Message } from "./tell.js";

@@ -4,9 +4,9 @@
  *
  * The engine looks for that ID before any condition. So a repetition gets its first response, and changes nothing.
  */
-import type { PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import type { PutAnswerOut, StateOut } from "../../protocol/http/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
-import type { PatchBody } from "../../protocol/requests.js";
+import type { PatchBody } from "../../protocol/http/requests.js";
 import type { Conditions, StateApi } from "./service.js";
 import { ignoring } from "./states.js";
 

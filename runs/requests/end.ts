@@ -1,8 +1,8 @@
 /** Ends a run in one log entry. A cancellation asks the code to stop. A termination needs no code and no worker. */
-import type { Json, PutAnswerOut } from "../../protocol/responses.js";
+import type { Json, PutAnswerOut } from "../../protocol/http/responses.js";
 import { cancelChannel, endChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
 import { terminatingReason } from "../format/pauses.js";
-import type { PatchBody } from "../../protocol/requests.js";
+import type { PatchBody } from "../../protocol/http/requests.js";
 import { callerEndedReason } from "../format/run.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { droppedOf, signalsIn } from "../views/unread.js";
@@ -10,7 +10,7 @@ import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import type { Conditions, StateApi } from "./service.js";
 import { endedError, hasEnded, ignoring, withRun } from "./states.js";
 import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.js";
-import type { BriefOut } from "../../protocol/runs.js";
+import type { BriefOut } from "../../protocol/http/runs.js";
 
 interface Asked<Reason> {
   readonly reason?: Reason | undefined;

@@ -1,15 +1,15 @@
 /**
  * What the functions of this folder need from their caller: operations on states and channels, and a few facts.
  */
-import type { HoldOut } from "../../protocol/holds.js";
+import type { HoldOut } from "../../protocol/http/holds.js";
 import type { ErrorCode } from "../../protocol/errors.js";
-import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/inspection.js";
+import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/http/inspection.js";
 import type { Reference } from "../../protocol/large-values.js";
-import type { FoundRunsOut } from "../../protocol/queries.js";
-import type { CaseBody, MakeBody, PatchBody, PutBody, SpawnBody } from "../../protocol/requests.js";
-import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/responses.js";
-import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/responses.js";
-import type { RunProblemOut, RunStatusFilter, WorkersOut } from "../../protocol/runs.js";
+import type { FoundRunsOut } from "../../protocol/http/queries.js";
+import type { CaseBody, MakeBody, PatchBody, PutBody, SpawnBody } from "../../protocol/http/requests.js";
+import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/http/responses.js";
+import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/http/responses.js";
+import type { RunProblemOut, RunStatusFilter, WorkersOut } from "../../protocol/http/runs.js";
 import type { Holder } from "../format/run.js";
 import type { JournalIndex } from "../views/timeline.js";
 
@@ -132,7 +132,7 @@ export interface GrowingIndex extends JournalIndex {
   length: number;
 }
 
-/** The cache of journal-index.ts. The least recently used index comes first. */
+/** The cache of reads/journal-index.ts. The least recently used index comes first. */
 export type JournalIndexes = Map<string, GrowingIndex>;
 
 export interface StateApi extends Operations {

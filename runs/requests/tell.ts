@@ -1,10 +1,10 @@
 /** Stores a signal for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it. */
-import { caseOps } from "../../protocol/case-ops.js";
-import type { ResultOut, StateOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { ResultOut, StateOut } from "../../protocol/http/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { inboxChannel } from "../../protocol/names.js";
-import type { CaseBody } from "../../protocol/requests.js";
+import type { CaseBody } from "../../protocol/http/requests.js";
 import { unreadSignalsMax, type StoredSignal } from "../format/run.js";
 import { viewOf } from "../views/summary.js";
 import { signalId } from "../format/random.js";

@@ -1,18 +1,18 @@
 /**
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
 import { hasHadWorker } from "../rules/amend.js";
-import type { CaseOut, Json, StateOut } from "../../protocol/responses.js";
+import type { CaseOut, Json, StateOut } from "../../protocol/http/responses.js";
 import { endOf, messageIn, replyChannelOf, type End } from "../format/end.js";
 import { markLabel, withMark } from "../../protocol/labels.js";
 import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { typeOf } from "../../protocol/names.js";
-import { isOwedMark, owedAt } from "../format/owed.js";
-import { pageMax } from "../../protocol/paths.js";
-import type { CloseItem, PatchBody, UnreadItem } from "../../protocol/requests.js";
+import { isOwedMark, owedAt } from "../format/repairs/owed.js";
+import { pageMax } from "../../protocol/http/paths.js";
+import type { CloseItem, PatchBody, UnreadItem } from "../../protocol/http/requests.js";
 import { callerEndedReason, type JournalEntry, type LeaseDetails, type Owed } from "../format/run.js";
 import { awaitedStartAt } from "../format/start.js";
 import { unreadValuesOf } from "../rules/unread-values.js";

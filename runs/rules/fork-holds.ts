@@ -3,8 +3,8 @@
  * its originals. A fork must not continue on work that one of them has compensated, and no run may compensate a child
  * that another one has compensated or still relies on.
  */
-import { causeMark, reversedHold, seedMark, sharedHold } from "../format/forks.js";
-import type { Acceptance, Hold, Reversal } from "../format/forks.js";
+import { causeMark, reversedHold, seedMark, sharedHold } from "../format/repairs/forks.js";
+import type { Acceptance, Hold, Reversal } from "../format/repairs/forks.js";
 import type { RunningData } from "../format/run.js";
 import type { RunView } from "../views/summary.js";
 

@@ -1,5 +1,5 @@
 /**
- * Decides which step or called activity gets an outcome by hand, and what that stores. runs/requests/settle.ts makes the requests.
+ * Decides which step or called activity gets an outcome by hand, and what that stores. runs/requests/repairs/settle.ts makes the requests.
  *
  * A step gets an entry in `ended`, which every worker uses in place of an attempt. For a call, the result channel of
  * its task is closed.
@@ -15,7 +15,7 @@ import { behindCompensation, type Rewind } from "./rewind/rewind.js";
 import { skippable } from "./skip.js";
 import { taskOf, taskOp } from "../format/run.js";
 import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.js";
-import type { SettledOut } from "../../protocol/runs.js";
+import type { SettledOut } from "../../protocol/http/runs.js";
 import type { RunView } from "../views/summary.js";
 
 /** A step, or the start of a task with its `child` and `activity`. */

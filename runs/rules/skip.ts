@@ -2,10 +2,10 @@
  * Lets a compensation continue past a send or a close that can never succeed, because its channel is closed or its
  * receiver has ended. Only a person knows whether that value may be left out, so a settlement must ask for it.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { isInboxOf, requestNameIn } from "../../protocol/names.js";
-import type { ResultOut } from "../../protocol/responses.js";
+import type { ResultOut } from "../../protocol/http/responses.js";
 import { closedChannelOf, readAs } from "../format/format.js";
 import { parseLabel } from "../format/operation.js";
 import type { JournalEntry } from "../format/run.js";

@@ -7,13 +7,13 @@
  * change without a new version.
  */
 import { isPlaceOfGate, prioritySelect } from "../../migrations/runs/gates.js";
-import { caseOps } from "../../protocol/case-ops.js";
-import type { PlaceOut, ResultOut, StateOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { PlaceOut, ResultOut, StateOut } from "../../protocol/http/responses.js";
 import { factsOf, readData } from "../format/format.js";
 import { readRuleId, replacedReason } from "../../protocol/frozen/limits.js";
 import { cancelChannel, splitId, cancelSelect } from "../../protocol/frozen/names.js";
 import { writtenPart } from "../../protocol/names.js";
-import type { NeedBody, PatchBody, SelectBody, RunNeed } from "../../protocol/requests.js";
+import type { NeedBody, PatchBody, SelectBody, RunNeed } from "../../protocol/http/requests.js";
 import { readRetrySelect, startSelect, taskOp } from "../format/run.js";
 import type { LeaseDetails, Queued, StoredData } from "../format/run.js";
 import { attemptPlaces, interruption, namesIn, startNow, startOf, startPlaces, takeOf } from "../format/start.js";

@@ -4,8 +4,8 @@
  */
 import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../../protocol/definitions.js";
 import { isReference, type Reference } from "../../protocol/large-values.js";
-import type { Json } from "../../protocol/responses.js";
-import type { WorkersOut } from "../../protocol/runs.js";
+import type { Json } from "../../protocol/http/responses.js";
+import type { WorkersOut } from "../../protocol/http/runs.js";
 import { limited } from "../../protocol/serves.js";
 import type { StoredData, TaskInput } from "../format/run.js";
 import type { Arrival } from "./take-limits.js";

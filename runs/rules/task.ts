@@ -4,8 +4,8 @@
  * The code of every task is the same, one step (sdk/library/activity.ts). So a node needs no interpreter to serve it to
  * a worker in another language, and it stores what the interpreter would: either kind of worker can continue the task.
  */
-import { caseOps } from "../../protocol/case-ops.js";
-import type { Json, ResultOut, StateOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { Json, ResultOut, StateOut } from "../../protocol/http/responses.js";
 import {
   attemptsMade,
   died,
@@ -20,7 +20,7 @@ import { endOf, endStatusOf } from "../format/end.js";
 import { factsOf, withFacts, readAs, readData, writeStepNotes, writeRun } from "../format/format.js";
 import { labelOf } from "../format/operation.js";
 import { exhaustedReason } from "../format/pauses.js";
-import type { SelectBody } from "../../protocol/requests.js";
+import type { SelectBody } from "../../protocol/http/requests.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "../format/run.js";
 import type {

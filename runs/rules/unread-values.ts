@@ -2,10 +2,10 @@
  * Decides which values of shared channels the end of a run lists as unread. Their senders were told that they have arrived,
  * so a person must learn that no code has dealt with them.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { UnreadItem } from "../../protocol/requests.js";
-import type { ResultOut } from "../../protocol/responses.js";
+import type { UnreadItem } from "../../protocol/http/requests.js";
+import type { ResultOut } from "../../protocol/http/responses.js";
 import { readAs } from "../format/format.js";
 import { isSharedCase } from "../format/offers.js";
 import { marks, type JournalEntry, type WrittenError } from "../format/run.js";

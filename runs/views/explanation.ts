@@ -12,14 +12,14 @@ import {
   type Action,
   type RepairAdvice,
 } from "./advice.js";
-import type { StateOut } from "../../protocol/responses.js";
-import type { FindingOut, WhyOut } from "../../protocol/inspection.js";
+import type { StateOut } from "../../protocol/http/responses.js";
+import type { FindingOut, WhyOut } from "../../protocol/http/inspection.js";
 import { typeOf } from "../../protocol/names.js";
 import { gaveUp, isOutOfAttempts } from "../format/pauses.js";
 import { age, countdown, countText, duration, joined, type Phrase } from "./phrase.js";
-import type { RunOut, RunProblemOut } from "../../protocol/runs.js";
+import type { RunOut, RunProblemOut } from "../../protocol/http/runs.js";
 import { subjectOf, type Blocker, type Situation } from "./situation.js";
-import { titleOf, traceOfRun } from "../format/trace.js";
+import { titleOf, traceOfRun } from "../format/values/trace.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { caseText, isUnserved } from "./waiting.js";
 

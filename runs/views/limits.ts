@@ -4,7 +4,7 @@
 import { boundText, readRuleId } from "../../protocol/frozen/limits.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import type { LimitOut } from "../../protocol/limits.js";
-import type { BoundOut } from "../../protocol/responses.js";
+import type { BoundOut } from "../../protocol/http/responses.js";
 
 /** A limit, or one of its keys that has a value of its own. Only the limit itself has `Use`. */
 export type LimitRow = LimitOut & { readonly Key?: string };

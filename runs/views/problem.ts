@@ -1,19 +1,19 @@
 /** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
-import { holdText, releaseCommand, type HoldOut } from "../../protocol/holds.js";
+import { holdText, releaseCommand, type HoldOut } from "../../protocol/http/holds.js";
 import { reasonsWithoutCode } from "../../migrations/runs/leftovers.js";
 import { durationText } from "../../protocol/duration.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, StateOut } from "../../protocol/responses.js";
+import type { Json, StateOut } from "../../protocol/http/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { factsOf } from "../format/format.js";
 import { markLabel } from "../../protocol/labels.js";
 import { typeOf } from "../../protocol/names.js";
-import { owedBy } from "../format/owed.js";
+import { owedBy } from "../format/repairs/owed.js";
 import { retrySelect, returnedIn, silenceMsMax, taskOf } from "../format/run.js";
 import type { DoneData, LeaseDetails, StoredData } from "../format/run.js";
-import { shortened } from "../format/shorten.js";
+import { shortened } from "../format/values/shorten.js";
 import { bugReason, exhaustedIn, failuresText, isOutOfAttempts, type PauseCode } from "../format/pauses.js";
-import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
+import type { RunProblemOut, WorkerOut } from "../../protocol/http/runs.js";
 import { isServed, limited, upTo } from "../../protocol/serves.js";
 
 export interface Symptoms {

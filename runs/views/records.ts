@@ -4,9 +4,9 @@
  * An entry may have no notes, so every time is optional. Each function takes names without a
  * namespace, as the journal has them, and returns them with their namespace.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { notTakenText } from "../format/ask.js";
 import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.js";
 import { itemsOut } from "../format/maps.js";
@@ -22,13 +22,13 @@ import {
   typeOf,
 } from "../../protocol/names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.js";
-import { owedBy } from "../format/owed.js";
+import { owedBy } from "../format/repairs/owed.js";
 import { storedSignalOf, marks, readRetakeSelect } from "../format/run.js";
 import { withTry } from "../format/attempts.js";
-import { shortError } from "../format/shorten.js";
-import { summarize } from "../format/step-summary.js";
+import { shortError } from "../format/values/shorten.js";
+import { summarize } from "../format/values/step-summary.js";
 import type { StoredSignal, Notes, PastEntry, Stored, Try, WrittenError } from "../format/run.js";
-import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
+import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/http/runs.js";
 import { errorOut, type RunView } from "./summary.js";
 
 /** What a record needs from its run, besides the entry. */

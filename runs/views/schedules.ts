@@ -3,7 +3,7 @@
  */
 import { splitId } from "../../protocol/frozen/names.js";
 import { prefixOf, scheduleName } from "../../protocol/names.js";
-import type { StateOut } from "../../protocol/responses.js";
+import type { StateOut } from "../../protocol/http/responses.js";
 
 /** Undefined if the schedule was removed or has ended. `View` is `ScheduleView` of the SDK, which owns the options. */
 export function scheduleIn<View>({ ID, Status, Vars = {} }: StateOut): View | undefined {

@@ -1,16 +1,16 @@
 /**
  * Reads the state of a run as the routes for runs show it: status, input, output and problem. No view shows the seed.
  */
-import type { HoldOut } from "../../protocol/holds.js";
+import type { HoldOut } from "../../protocol/http/holds.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { StateOut } from "../../protocol/responses.js";
+import type { StateOut } from "../../protocol/http/responses.js";
 import { isRunData, factsOf, inStoredForm } from "../format/format.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { isWorkflowName, typeOf } from "../../protocol/names.js";
 import { owedOf, problemOf } from "./problem.js";
 import { isEnvelope, runOf, taskOf } from "../format/run.js";
-import { shortError } from "../format/shorten.js";
-import { traceIn } from "../format/trace.js";
+import { shortError } from "../format/values/shorten.js";
+import { traceIn } from "../format/values/trace.js";
 import { markLabel, withoutMark } from "../../protocol/labels.js";
 import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/run.js";
 import type {
@@ -21,7 +21,7 @@ import type {
   RunStatusFilter,
   RunSummaryOut,
   WorkerOut,
-} from "../../protocol/runs.js";
+} from "../../protocol/http/runs.js";
 import { terminatingReason } from "../format/pauses.js";
 
 /** A state that is a run. */

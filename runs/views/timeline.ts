@@ -2,11 +2,11 @@
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
 import { plainView } from "../../protocol/forms.js";
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { cancelSelect, namespaceOf, stepTakeEnding } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { ChangeOut } from "../../protocol/inspection.js";
-import type { Json, ResultOut, SelectOut } from "../../protocol/responses.js";
+import type { ChangeOut } from "../../protocol/http/inspection.js";
+import type { Json, ResultOut, SelectOut } from "../../protocol/http/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
 import { errorOf, isOperation, readAs } from "../format/format.js";
@@ -26,10 +26,10 @@ import {
   taskOf,
   taskOp,
 } from "../format/run.js";
-import type { Repair } from "../format/repair.js";
-import { shortened } from "../format/shorten.js";
+import type { Repair } from "../format/repairs/repair.js";
+import { shortened } from "../format/values/shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, StoredSignal, PastEntry, StoredData } from "../format/run.js";
-import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/runs.js";
+import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/http/runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type RunView } from "./summary.js";
 import { heldSignals, isUnseenValue } from "./unread.js";
 import { storedPast, withPast } from "../format/past.js";

@@ -2,7 +2,7 @@
  * Counts the work of a repair by its names, so that a short list can name all of it.
  */
 import { typeOf } from "../../protocol/names.js";
-import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/runs.js";
+import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/http/runs.js";
 
 /** A response has at most this many totals. */
 export const totalsMax = 10_000;

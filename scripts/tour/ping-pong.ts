@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { join } from "node:path";
-import type { NodeOut } from "../../protocol/responses.js";
+import type { NodeOut } from "../../protocol/http/responses.js";
 import { startCluster, type ClusterChild, type RunningMember } from "../cluster-child.js";
 import { leaderAt, poll, readCluster } from "../../src/cli/local/cluster-status.js";
 import { projectDir } from "../../src/cli/local/project.js";

@@ -3,20 +3,20 @@
  * checked.
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
-import type { ListChannelsOptions } from "./channels.js";
-import type { EventsOptions, ListEventsOptions } from "./events.js";
-import type { StartAndTellOptions, TellOptions } from "./inboxes.js";
+import type { ListChannelsOptions } from "./states/channels.js";
+import type { EventsOptions, ListEventsOptions } from "./states/events.js";
+import type { StartAndTellOptions, TellOptions } from "./runs/inboxes.js";
 import { SlctError } from "../values/errors.js";
 import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.js";
 import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
 import { checkOptions, isRecord, problemsOf, refuseAny, shown } from "../values/options.js";
 import type { Kind, Kinds, KindsOf } from "../values/options.js";
-import type { CancelOptions, ResultOptions } from "./workflows.js";
-import type { CallOptions, ReadOptions } from "./request.js";
-import type { LimitValues } from "./limits.js";
-import type { RepairOptions, ResetOptions, ResumeOptions } from "./repairs.js";
-import { actions, noForce } from "../../protocol/runs.js";
-import type { RetryRunOptions } from "./repairs.js";
+import type { CancelOptions, ResultOptions } from "./runs/workflows.js";
+import type { CallOptions, ReadOptions } from "./http/request.js";
+import type { LimitValues } from "./runs/limits.js";
+import type { RepairOptions, ResetOptions, ResumeOptions } from "./runs/repairs.js";
+import { actions, noForce } from "../../protocol/http/runs.js";
+import type { RetryRunOptions } from "./runs/repairs.js";
 import type {
   ChangeRunsOptions,
   CountRunsOptions,
@@ -25,14 +25,14 @@ import type {
   ListRunsOptions,
   RunFilter,
   TimelineOptions,
-} from "./runs.js";
-import { runStatuses, statusFilters } from "../../protocol/runs.js";
+} from "./runs/runs.js";
+import { runStatuses, statusFilters } from "../../protocol/http/runs.js";
 import { valueModes } from "../../runs/views/timeline.js";
-import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
-import type { SubscribeOptions } from "./streams.js";
-import type { RetryOptions, TransportOptions } from "./transport.js";
+import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states/states.js";
+import type { SubscribeOptions } from "./runs/streams.js";
+import type { RetryOptions, TransportOptions } from "./http/transport.js";
 import { runKinds } from "../values/start.js";
-import type { StartOptions } from "./starts.js";
+import type { StartOptions } from "./runs/starts.js";
 
 const patience: KindsOf<RetryOptions> = {
   timeoutMs: atLeast(0),

@@ -1,8 +1,8 @@
 /**
  * Calls that keep workers away from a workflow, a namespace or the cluster.
  */
-import type { HoldOut, HoldsOut } from "../../protocol/holds.js";
-import type { CallOptions, Requester } from "./request.js";
+import type { HoldOut, HoldsOut } from "../../protocol/http/holds.js";
+import type { CallOptions, Requester } from "./http/request.js";
 
 export type HoldCalls = ReturnType<typeof holdCalls>;
 

@@ -1,7 +1,7 @@
 /**
  * The routes `/value`, through which a client reaches the store of the nodes. So a program needs no credentials for it.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import {
   hasEncodedContent,
   isReference,
@@ -9,13 +9,13 @@ import {
   type ValueKeyOut,
   type ValueStoreOut,
 } from "../../protocol/large-values.js";
-import type { Codecs } from "../values/codec.js";
-import { decodeValues } from "../values/encoded-values.js";
+import type { Codecs } from "../values/codecs/codec.js";
+import { decodeValues } from "../values/codecs/encoded-values.js";
 import { isSlctError, SlctError } from "../values/errors.js";
-import { restore } from "../values/json.js";
-import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/value-store.js";
-import type { CallOptions } from "./request.js";
-import type { Transport } from "./transport.js";
+import { restore } from "../values/stored/json.js";
+import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/stored/value-store.js";
+import type { CallOptions } from "./http/request.js";
+import type { Transport } from "./http/transport.js";
 
 /** An attempt gets one more millisecond for this many bytes, so a transfer may be as slow as 4 Mbit/s. */
 const bytesPerMs = 500;

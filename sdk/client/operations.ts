@@ -1,8 +1,8 @@
 /**
  * Calls about the cluster itself: nodes, members, workers, health, metrics, backup.
  */
-import type { ClusterOut, Json, LeasesOut } from "../../protocol/responses.js";
-import type { CallOptions, MutationOptions, Requester } from "./request.js";
+import type { ClusterOut, Json, LeasesOut } from "../../protocol/http/responses.js";
+import type { CallOptions, MutationOptions, Requester } from "./http/request.js";
 import type * as web from "../values/web.js";
 
 /** Options of `listLeases`. */

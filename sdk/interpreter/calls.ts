@@ -9,7 +9,7 @@
  * | is terminated or deleted            | in that write, because it listens to its `caller`   |
  */
 import { resultOwner } from "../../protocol/frozen/names.js";
-import type { Branch } from "./cancellation.js";
+import type { Branch } from "./interruption/cancellation.js";
 import type { Open } from "./open.js";
 import type { Run } from "./run.js";
 

@@ -2,12 +2,12 @@
  * The operations of a run that have no answer yet. A run can have tens of thousands, so a commit must not go through
  * all of them: this class keeps the groups that the interpreter asks for.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
-import type { CaseBody, SelectBody } from "../../protocol/requests.js";
+import type { CaseBody, SelectBody } from "../../protocol/http/requests.js";
 import type { HostedCall, LoopFrame } from "../../runs/format/run.js";
 import type { Duration } from "../values/duration.js";
-import type { Branch } from "./cancellation.js";
+import type { Branch } from "./interruption/cancellation.js";
 
 /** An operation with its name (`op`, see scope.ts), its label (`is`) and its branch. */
 export interface Named {
@@ -26,9 +26,9 @@ export interface OpenSelect extends Named {
   position?: number;
   /** Set while the state has this select with fewer cases. It gives the position in `cases` of each stored case. */
   heirs?: readonly number[] | undefined;
-  /** An interruption has spared this select, because its result had arrived: see spared-selects.ts. */
+  /** An interruption has spared this select, because its result had arrived: see interruption/spared-selects.ts. */
   isSpared?: true;
-  /** The select sends or receives at a shared channel: see handovers.ts. */
+  /** The select sends or receives at a shared channel: see commit/handovers.ts. */
   isOffer?: true;
   /** The code waits for this offer together with the others of this group, as in `Promise.all`. */
   group?: string | undefined;
@@ -38,7 +38,7 @@ export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
-  /** What each attempt must take at limits: see step-places.ts. */
+  /** What each attempt must take at limits: see steps/step-places.ts. */
   take?: CaseBody | undefined;
   /** The text of its function, which shows whether a deployment has edited the step. */
   text?: string;
@@ -52,7 +52,7 @@ export interface OpenStep extends Named {
   isHeld?: boolean;
   /** The step runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;
-  /** The step has used up its attempts, and sleeps without a timer until its run is paused: see exhaustion.ts. */
+  /** The step has used up its attempts, and sleeps without a timer until its run is paused: see steps/exhaustion.ts. */
   isExhausted: boolean;
   /** When the attempt that runs was due. */
   begunMs?: number | undefined;

@@ -7,7 +7,7 @@
  */
 import type { Epoch, Moment } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
-import type { Branch } from "./cancellation.js";
+import type { Branch } from "./interruption/cancellation.js";
 
 /** A part of the code that numbers its own operations: the main function, a branch, or an iteration of a loop. */
 export interface Scope {

@@ -6,18 +6,18 @@
  */
 import { durationText } from "../../protocol/duration.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { checked, validateStored, type Checked, type StandardSchema } from "../values/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { store } from "../values/json.js";
+import { store } from "../values/stored/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
 import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { checkOptions, type KindsOf } from "../values/options.js";
 import { applySchema } from "../values/schemas.js";
 import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
 import { define, type Definition } from "../workflow/definition.js";
-import type { OwnContext } from "../workflow/instance.js";
+import type { OwnContext } from "../workflow/replay/instance.js";
 import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/limits.js";
 import { activityKinds } from "../workflow/options.js";
 import { taskVersion, type TaskInput } from "../../runs/format/run.js";

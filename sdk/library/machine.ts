@@ -4,7 +4,7 @@
  * A transition is a plain function of the machine's data and the event. `Data` holds only the name of the state and one
  * value, however long the machine runs. Internally a machine is a loop with the carry `{ state, data }`.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Case, Cases } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { checkOptions } from "../values/options.js";

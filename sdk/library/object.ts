@@ -5,27 +5,27 @@
  * the object, and then for the reply. So a message can be started, called, delayed and deduplicated like every run, and
  * its key is the idempotency key.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { storedInput } from "../values/json.js";
+import { storedInput } from "../values/stored/json.js";
 import type { Raw, StoredInput, RunHeaders } from "../../runs/format/run.js";
 import { intercept } from "../values/intercept.js";
 import { unknownHandlerText } from "../../runs/format/pauses.js";
 import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
 import { checkWorkflowName, runIdOf, type DefinitionRef } from "../values/reference.js";
-import { currentBody, inBody } from "../workflow/body.js";
+import { currentBody, inBody } from "../workflow/replay/body.js";
 import { checkOptions, type KindsOf } from "../values/options.js";
 import { storedHeaders } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
-import { isErrorOfLanguage, isOutcome } from "../workflow/thrown.js";
+import { isErrorOfLanguage, isOutcome } from "../workflow/replay/thrown.js";
 import type { LoopContext, RunContext } from "../workflow/context.js";
 import { define, type MigrationValues, type Definition } from "../workflow/definition.js";
-import { unlessClosed } from "../workflow/effects.js";
-import { extended, type OwnContext } from "../workflow/instance.js";
+import { unlessClosed } from "../workflow/operations/effects.js";
+import { extended, type OwnContext } from "../workflow/replay/instance.js";
 import { objectKinds } from "../workflow/options.js";
 import { messageKeySeed } from "../../runs/format/random.js";
-import { takeKeysOfMessage } from "../workflow/message-keys.js";
-import { wrapping } from "../workflow/wrapping.js";
+import { takeKeysOfMessage } from "../workflow/operations/message-keys.js";
+import { wrapping } from "../workflow/guard/wrapping.js";
 import type { Message } from "../../runs/format/message.js";
 
 /** The `p` of a handler, with the key and the state of the object. */

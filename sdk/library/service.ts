@@ -8,7 +8,7 @@ import { checkWorkflowName } from "../values/reference.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.js";
 import type { RunContext } from "../workflow/context.js";
 import { define, type Definition, type DefinitionOptions } from "../workflow/definition.js";
-import { wrapping } from "../workflow/wrapping.js";
+import { wrapping } from "../workflow/guard/wrapping.js";
 
 /** A function of a service. */
 export type ServiceHandler = ((p: RunContext, input: never) => unknown) & Accepting;

@@ -2,12 +2,12 @@
  * Starts the run of a window. A window can outlive a deployment, so it stores the target for which it collects.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { partOf } from "../../protocol/frozen/names.js";
 import { runId } from "../../protocol/names.js";
 import type { RunHeaders } from "../../runs/format/run.js";
 import type { RunContext } from "../workflow/context.js";
-import type { OwnContext } from "../workflow/instance.js";
+import type { OwnContext } from "../workflow/replay/instance.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, writeError } from "../values/errors.js";
 import { isRecord } from "../values/options.js";

@@ -4,18 +4,18 @@
  * A key is a run that senders start and tell. The commit that ends a window starts its run. The key's run ends on `p.idle`,
  * so only with an empty inbox. Why that loses nothing: docs/decisions/040-start-and-tell.md.
  */
-import type { ResultOut } from "../../protocol/responses.js";
+import type { ResultOut } from "../../protocol/http/responses.js";
 import { eventInbox } from "../../protocol/names.js";
 import { storedSignalOf } from "../../runs/format/run.js";
 import type { StartAndTellOptions } from "../client.js";
-import type { WorkflowCalls } from "../client/workflows.js";
+import type { WorkflowCalls } from "../client/runs/workflows.js";
 import type { LoopContext, LoopDone, RunContext } from "../workflow/context.js";
 import { define, type Definition } from "../workflow/definition.js";
-import type { OwnContext } from "../workflow/instance.js";
+import type { OwnContext } from "../workflow/replay/instance.js";
 import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
-import { isKeptReference } from "../values/json.js";
+import { isKeptReference } from "../values/stored/json.js";
 import { checkOptions, kind, required, timeLimit, type KindsOf } from "../values/options.js";
 import type { DefinitionRef } from "../values/reference.js";
 import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
@@ -104,7 +104,7 @@ interface Arrival extends Sender {
 
 /**
  * The carry of the loop. Further events of a batch are in the journal, so that each is written once. Repairs recognize
- * the run of a key by its `rule` (runs/requests/library-runs.ts).
+ * the run of a key by its `rule` (runs/requests/repairs/library-runs.ts).
  */
 interface Window {
   readonly rule: Rule;

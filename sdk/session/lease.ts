@@ -30,7 +30,7 @@
  * the run is lost, the service refuses its content, or the grace of a stop is over.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../../protocol/http/responses.js";
 import { hasOffer } from "../../runs/format/offers.js";
 import { pauseReason, type PauseCode } from "../../runs/format/pauses.js";
 import { isAboutQuota } from "../../runs/views/problem.js";

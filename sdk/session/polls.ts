@@ -8,7 +8,7 @@
  * A stray is a run that was delivered in a response that never arrived. It would wait for the end of its lease, so the
  * worker lists its leases after such a poll, and at its stop.
  */
-import type { LeasesOut, StateOut } from "../../protocol/responses.js";
+import type { LeasesOut, StateOut } from "../../protocol/http/responses.js";
 import type { Contact } from "./contact.js";
 import type { Asker, Core } from "./core.js";
 import { leavingMsMax } from "./lease.js";

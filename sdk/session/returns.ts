@@ -4,7 +4,7 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { Returned } from "../../runs/format/run.js";
-import { shortened } from "../../runs/format/shorten.js";
+import { shortened } from "../../runs/format/values/shorten.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
 

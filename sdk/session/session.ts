@@ -8,7 +8,7 @@
  *
  * Invariant: each run that arrives is committed, released, reported as left, or replaced by a later delivery.
  */
-import type { StateOut } from "../../protocol/responses.js";
+import type { StateOut } from "../../protocol/http/responses.js";
 import { Contact } from "./contact.js";
 import { Core, type Asker } from "./core.js";
 import type { WorkerHistory } from "./worker-history.js";

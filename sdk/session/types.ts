@@ -1,8 +1,8 @@
 /**
  * What a session gets, what it asks for, and what it remembers. session.ts says how the parts fit.
  */
-import type { Json, PutAnswerOut, ResultOut, StateOut } from "../../protocol/responses.js";
-import type { PatchBody } from "../../protocol/requests.js";
+import type { Json, PutAnswerOut, ResultOut, StateOut } from "../../protocol/http/responses.js";
+import type { PatchBody } from "../../protocol/http/requests.js";
 import type { LeaseStep } from "../../runs/format/run.js";
 
 export type RequestId = number;

@@ -1,7 +1,7 @@
 /**
  * Looks for results that come to a run while its steps run, such as its cancellation.
  */
-import type { ResultOut, StateOut } from "../../protocol/responses.js";
+import type { ResultOut, StateOut } from "../../protocol/http/responses.js";
 import type { Asker, Core } from "./core.js";
 import type { Call, Outcome, RequestId } from "./types.js";
 

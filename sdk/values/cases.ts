@@ -5,15 +5,15 @@
  * compiler finds a switch over `tag` that misses a case.
  */
 import type { Stored } from "../../runs/format/run.js";
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { labelOfCase } from "../../runs/format/operation.js";
-import type { CaseBody } from "../../protocol/requests.js";
-import type { Json, ResultOut } from "../../protocol/responses.js";
+import type { CaseBody } from "../../protocol/http/requests.js";
+import type { Json, ResultOut } from "../../protocol/http/responses.js";
 import { nameOf, validateStored, type ChannelLike, type Read } from "./channel.js";
 import { durationMs, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { bare, fromStored, toStored } from "./json.js";
-import type { Reading } from "./revive.js";
+import { bare, fromStored, toStored } from "./stored/json.js";
+import type { Reading } from "./stored/revive.js";
 
 /** One case of a select. `Outcome` is what the result has besides `tag` when this case fires. */
 export interface Case<Outcome> {

@@ -5,9 +5,9 @@
  * valibot or arktype. The SDK depends on none of them.
  */
 import { withDateStrings } from "../../migrations/runs/values.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { SlctError } from "./errors.js";
-import { copyOf, restore } from "./json.js";
+import { copyOf, restore } from "./stored/json.js";
 import type { Stored } from "../../runs/format/run.js";
 
 /**

@@ -4,7 +4,7 @@
  * The short form leaves out functions, deep objects and long strings. So records stay small, and the service accepts
  * them.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Fields } from "../../runs/format/run.js";
 
 /** All names and values of one excerpt may have this many characters together. */

@@ -4,7 +4,7 @@
  * This file may read source maps from the disk, so the pure parts of the SDK get such errors from their drivers.
  */
 import type { WrittenError } from "../../runs/format/run.js";
-import type { Trace } from "../../runs/format/trace.js";
+import type { Trace } from "../../runs/format/values/trace.js";
 import { hideSecrets, isOwnClass, receivedTrace, writeError } from "./errors.js";
 import { originOf, pathOf, type Position } from "./source-maps.js";
 

@@ -1,7 +1,7 @@
 /**
  * What callers know of a workflow: its name, its version, the IDs of its runs, and the types of its input and result.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { StandardSchema } from "./channel.js";
 import type { Duration } from "./duration.js";
 import { idBytesMax, isWorkflowName, runId } from "../../protocol/names.js";

@@ -5,7 +5,7 @@
 import type { Raw } from "../../runs/format/run.js";
 import { checked, type Checked, type StandardSchema } from "./channel.js";
 import { SlctError } from "./errors.js";
-import { storeResult, unparsed } from "./json.js";
+import { storeResult, unparsed } from "./stored/json.js";
 
 /**
  * Gives the output of the schema. If a second application would change that again, as from euros to cents, the compiler

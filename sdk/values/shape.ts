@@ -1,7 +1,7 @@
 /**
  * What a workflow declares for its callers: signals, requests and variables, each with a schema.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Rejection } from "../../runs/format/ask.js";
 import type { StandardSchema } from "./channel.js";
 import { readError, SlctError } from "./errors.js";

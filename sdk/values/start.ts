@@ -3,14 +3,14 @@
  * needs.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
-import { isHistoryLink } from "../../runs/format/history.js";
-import type { CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import type { Json } from "../../protocol/http/responses.js";
+import { isHistoryLink } from "../../runs/format/values/history.js";
+import type { CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/http/requests.js";
 import { instant } from "./cases.js";
-import { writeSent, writeShared, type Coding } from "./coding.js";
+import { writeSent, writeShared, type Coding } from "./codecs/coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { inputOf, isKeptReference, storedInput } from "./json.js";
+import { inputOf, isKeptReference, storedInput } from "./stored/json.js";
 import { type RunHeaders, type RunningData, type StoredInput, type TaskInput } from "../../runs/format/run.js";
 import {
   firstData,

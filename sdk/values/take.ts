@@ -1,9 +1,9 @@
 /**
  * The case of a select that gets a permit of several limits, all or none.
  */
-import { caseOps } from "../../protocol/case-ops.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
 import { labelOfCase } from "../../runs/format/operation.js";
-import type { NeedBody } from "../../protocol/requests.js";
+import type { NeedBody } from "../../protocol/http/requests.js";
 import { placeName, readPlaceName } from "../../runs/format/run.js";
 import type { Case } from "./cases.js";
 import { SlctError } from "./errors.js";

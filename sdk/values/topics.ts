@@ -1,5 +1,5 @@
 /** Names of inboxes and streams, and the select that delivers a signal, as clients and workflows use them. */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { statusIn } from "../../runs/format/end.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { recv, sending } from "./cases.js";

@@ -5,7 +5,7 @@ import type { Client } from "../client.js";
 import type { Settings } from "../session/types.js";
 import { startDeclaring, type Declaring } from "./declarations.js";
 import { Driver, type DriverHooks } from "./driver.js";
-import { startMoving } from "./waiting-offers.js";
+import { startMoving } from "./delivery/waiting-offers.js";
 import type { WorkerOptions } from "./options.js";
 import { serviceOf, type SessionRequests } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";

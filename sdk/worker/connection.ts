@@ -4,7 +4,7 @@
 import { present } from "../../protocol/frozen/present.js";
 import { createClient, type Client, type ClientInterceptor, type ClientOptions } from "../client.js";
 import { ownRequest } from "../values/intercept.js";
-import { randomHex, workerHeader } from "../client/request.js";
+import { randomHex, workerHeader } from "../client/http/request.js";
 
 /** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */
 export interface Connection extends Partial<

@@ -1,16 +1,16 @@
 /**
  * Tells the cluster the timeouts, priorities and limits of this program's workflows and activities.
  */
-import type { Codec } from "../values/codec.js";
-import { isOfScheduler } from "../values/encoded-values.js";
+import type { Codec } from "../values/codecs/codec.js";
+import { isOfScheduler } from "../values/codecs/encoded-values.js";
 import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
 import type { NamedLimit } from "../../protocol/definitions.js";
 import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
 import type { Client } from "../client.js";
-import { accessOf, restoreOf } from "../client/access.js";
+import { accessOf, restoreOf } from "../client/runs/access.js";
 import type { Clock } from "../client/clock.js";
-import { declareDefinitions, definitionsOfType } from "../client/limits.js";
-import type { CallOptions } from "../client/request.js";
+import { declareDefinitions, definitionsOfType } from "../client/runs/limits.js";
+import type { CallOptions } from "../client/http/request.js";
 import type { Implementation } from "../library/activity.js";
 import type { AnyDefinition } from "../workflow/definition.js";
 import { isSlctError } from "../values/errors.js";

@@ -2,8 +2,8 @@
  * Performs the effects of a session, and turns each outcome into an event. It has the worker's one timer, and decides
  * nothing.
  */
-import type { StateOut } from "../../protocol/responses.js";
-import type { Codec } from "../values/codec.js";
+import type { StateOut } from "../../protocol/http/responses.js";
+import type { Codec } from "../values/codecs/codec.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
 import type {
@@ -18,12 +18,12 @@ import type {
   Settings,
 } from "../session/types.js";
 import { SlctError } from "../values/errors.js";
-import { withEncodedDetails } from "./heartbeats.js";
-import { storableReason } from "./pause-reason.js";
-import { activate } from "./activation.js";
-import { LeaseHandle } from "./lease-handle.js";
-import { subjectOf } from "./logger.js";
-import { reasonOf } from "./reports.js";
+import { withEncodedDetails } from "./delivery/heartbeats.js";
+import { storableReason } from "./delivery/pause-reason.js";
+import { activate } from "./delivery/activation.js";
+import { LeaseHandle } from "./delivery/lease-handle.js";
+import { subjectOf } from "./telemetry/logger.js";
+import { reasonOf } from "./telemetry/reports.js";
 import type { SessionRequests } from "./requests.js";
 import type { Runtime } from "./runtime.js";
 

@@ -3,11 +3,11 @@
  */
 import { withDateStrings } from "../../migrations/runs/values.js";
 import { isUnmarkedTask } from "../../migrations/runs/tasks.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
-import { inputOf, storedInput, restore, store } from "../values/json.js";
+import { inputOf, storedInput, restore, store } from "../values/stored/json.js";
 import { factsOf, readData, withFacts, workflowOf } from "../../runs/format/format.js";
-import { hashIfReplaced } from "../../runs/format/input-hash.js";
+import { hashIfReplaced } from "../../runs/format/values/input-hash.js";
 import { typeOf } from "../../protocol/names.js";
 import { taskVersion } from "../../runs/format/run.js";
 import type { StoredInput, Stored, RunningData, StoredData, TaskInput } from "../../runs/format/run.js";
@@ -16,7 +16,7 @@ import { isBuiltIn } from "../interpreter/for-worker.js";
 import type { Activity } from "../library/activity.js";
 import { isLimited } from "../workflow/limits.js";
 import { acceptInput, needsSchema, schemaOf } from "../workflow/accepts.js";
-import { bugOf } from "../workflow/thrown.js";
+import { bugOf } from "../workflow/replay/thrown.js";
 import type { AnyDefinition, HostedQueue, MigrationValues } from "../workflow/definition.js";
 
 /** A workflow with any types of input and result. */

@@ -2,11 +2,11 @@
  * Turns the calls of a session into requests of a client.
  */
 import { prefixOf } from "../../protocol/names.js";
-import { pageMax } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/responses.js";
+import { pageMax } from "../../protocol/http/paths.js";
+import type { StateOut } from "../../protocol/http/responses.js";
 import type { Client } from "../client.js";
-import { randomHex, type CallOptions } from "../client/request.js";
-import type { StateOptions } from "../client/states.js";
+import { randomHex, type CallOptions } from "../client/http/request.js";
+import type { StateOptions } from "../client/states/states.js";
 import { ownName } from "./connection.js";
 import type { Call, Once, Patch } from "../session/types.js";
 

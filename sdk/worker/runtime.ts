@@ -2,27 +2,27 @@
  * What all runs in one worker share: the definitions, the codecs, and the waiting runs that are kept in memory.
  */
 import type { Client } from "../client.js";
-import type { Shelved } from "../values/shelf.js";
-import { ShelfReader } from "./journals.js";
+import type { Shelved } from "../values/stored/shelf.js";
+import { ShelfReader } from "./delivery/journals.js";
 import { systemClock, type Clock } from "../client/clock.js";
-import { codecsOf, storesOf } from "../client/access.js";
-import type { Codec, Codecs } from "../values/codec.js";
-import type { Coding } from "../values/coding.js";
+import { codecsOf, storesOf } from "../client/runs/access.js";
+import type { Codec, Codecs } from "../values/codecs/codec.js";
+import type { Coding } from "../values/codecs/coding.js";
 import { isSlctError, type SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
-import type { Runner } from "../workflow/runner.js";
-import type { Settings } from "../workflow/settings.js";
+import type { Runner } from "../workflow/replay/runner.js";
+import type { Settings } from "../workflow/replay/settings.js";
 import type { Interceptor } from "../workflow/interceptor.js";
 import { WorkerHistory } from "../session/worker-history.js";
-import type { RecentValues } from "../values/value-store.js";
+import type { RecentValues } from "../values/stored/value-store.js";
 import type * as web from "../values/web.js";
-import type { Logger, Subject } from "./logger.js";
-import type { MetricsRegister } from "./metrics.js";
+import type { Logger, Subject } from "./telemetry/logger.js";
+import type { MetricsRegister } from "./telemetry/metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
 import { checkSource } from "./source.js";
-import { unwatched } from "../workflow/body.js";
-import { Reports } from "./reports.js";
+import { unwatched } from "../workflow/replay/body.js";
+import { Reports } from "./telemetry/reports.js";
 import type { Connection } from "./connection.js";
 import { Declarations } from "./declarations.js";
 

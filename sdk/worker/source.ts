@@ -5,8 +5,8 @@ import { parse } from "acorn";
 import { analyze } from "eslint-scope";
 import type { Program } from "estree";
 import { refuseAny } from "../values/options.js";
-import { lostChanges } from "../workflow/lost-changes.js";
-import { unwrapped } from "../workflow/wrapping.js";
+import { lostChanges } from "../workflow/guard/lost-changes.js";
+import { unwrapped } from "../workflow/guard/wrapping.js";
 import type { Runnable } from "./registry.js";
 
 /** The findings are kept for each function, because a program may make a worker or a handler for each request. */

@@ -7,8 +7,8 @@
  */
 import type { Client } from "../client.js";
 import { systemClock } from "../client/clock.js";
-import { workerHeader } from "../client/request.js";
-import { onMove, targetOf, type Target } from "../client/target.js";
+import { workerHeader } from "../client/http/request.js";
+import { onMove, targetOf, type Target } from "../client/http/target.js";
 
 export interface WorkerHeartbeat {
   /** Resolves when the service knows the worker, or after a short time. */

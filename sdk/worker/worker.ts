@@ -3,7 +3,7 @@
  */
 import { assemble, type Identity } from "./assemble.js";
 import { clientOf, uniqueName } from "./connection.js";
-import type { Measured } from "./metrics.js";
+import type { Measured } from "./telemetry/metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
 import { stopAtSignals } from "./stop-signals.js";
 import { startWorkerHeartbeat, type WorkerHeartbeat } from "./worker-heartbeat.js";

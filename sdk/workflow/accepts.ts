@@ -1,14 +1,14 @@
 /**
  * Handlers with a schema for their input. values/schemas.ts applies it.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { inEitherView, type Checked, type StandardSchema } from "../values/channel.js";
 import { Failure, isSlctError } from "../values/errors.js";
-import { inRun, storedInput } from "../values/json.js";
+import { inRun, storedInput } from "../values/stored/json.js";
 import { applySchema } from "../values/schemas.js";
-import { hashIfReplaced, type WithInput } from "../../runs/format/input-hash.js";
+import { hashIfReplaced, type WithInput } from "../../runs/format/values/input-hash.js";
 import type { Raw, StoredInput } from "../../runs/format/run.js";
-import { wrapping } from "./wrapping.js";
+import { wrapping } from "./guard/wrapping.js";
 
 /** What the caller of a handler gives. */
 export type HandlerInput<H> = H extends { readonly "~given": (given: infer Given) => void }

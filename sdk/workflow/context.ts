@@ -4,9 +4,9 @@
  * Receives, sends, timers and promises are cases. They do nothing until they are awaited, or given to `p.select`
  * together with others.
  */
-import type { Restored } from "../values/classes.js";
-import type { StepLimits } from "./step-limits.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Restored } from "../values/stored/classes.js";
+import type { StepLimits } from "./steps/limits.js";
+import type { Json } from "../../protocol/http/responses.js";
 import type { Case, CaseOptions, ComputedCases, Fired, Received, Selected, Sent } from "../values/cases.js";
 import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
 import type { Duration } from "../values/duration.js";

@@ -6,7 +6,7 @@ import type { Arrival } from "../../runs/rules/take-limits.js";
 import type * as web from "../values/web.js";
 import type { StandardSchema } from "../values/channel.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { checkOptions, type KindsOf } from "../values/options.js";
 import type { Requests, Signals } from "../values/shape.js";

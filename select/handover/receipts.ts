@@ -3,7 +3,7 @@
  * to another receiver. So the sender names a channel, which the engine closes like a promise.
  */
 import { splitId } from "../../protocol/frozen/names.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json } from "../../protocol/http/responses.js";
 import { isKnown, openChan } from "../channels/chan.js";
 import { applyClose } from "../channels/commands.js";
 import { rawOf } from "../json.js";

@@ -7,7 +7,7 @@
 
 import type { ChanTxn } from "../channels/chan.js";
 import type { Draft } from "./draft.js";
-import type { ChangeKind } from "../../protocol/inspection.js";
+import type { ChangeKind } from "../../protocol/http/inspection.js";
 import { keys } from "../keys.js";
 import { plainRequest, type Result, type State } from "../types.js";
 import type { View } from "../view.js";

@@ -3,8 +3,8 @@
  */
 import { createHistogram } from "node:perf_hooks";
 import { durationMs, type ResultOut } from "../../sdk/client.js";
-import { channelPath } from "../../sdk/client/channels.js";
-import { randomHex } from "../../sdk/client/request.js";
+import { channelPath } from "../../sdk/client/states/channels.js";
+import { randomHex } from "../../sdk/client/http/request.js";
 import type { Shell } from "./shell.js";
 
 const partnerMs = 10_000;

@@ -6,7 +6,7 @@
 import { StoreError, type StoreErrorKind } from "../../cluster/object-store/store.js";
 import { Failure, isSlctError, type SlctError, type SlctErrorCode } from "../../sdk/client.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
-import { visible } from "./text.js";
+import { visible } from "./output/text.js";
 
 export const exits = {
   /** The command line or the input is wrong. */

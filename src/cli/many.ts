@@ -2,13 +2,13 @@
  * Lists of the API, page by page, and commands that do the same for many.
  */
 import { isSlctError } from "../../sdk/client.js";
-import { pages } from "../../sdk/client/request.js";
-import { pageMax, statePath } from "../../protocol/paths.js";
-import type { Call } from "../../sdk/client/transport.js";
+import { pages } from "../../sdk/client/http/request.js";
+import { pageMax, statePath } from "../../protocol/http/paths.js";
+import type { Call } from "../../sdk/client/http/transport.js";
 import { ignoring } from "../../sdk/values/errors.js";
 import { exitCodeOf, messageOf, noteOf } from "./errors.js";
-import { inputLines } from "./input.js";
-import type { Columns } from "./output.js";
+import { inputLines } from "./input/input.js";
+import type { Columns } from "./output/output.js";
 import { show, type Shell } from "./shell.js";
 
 export interface ListOptions {

@@ -3,7 +3,7 @@
  */
 import { Command, CommanderError, Help, Option } from "@commander-js/extra-typings";
 import { hideSecrets } from "../../sdk/values/errors.js";
-import { key } from "./arguments.js";
+import { key } from "./input/arguments.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
 import { addConfig } from "./commands/config.js";
@@ -16,16 +16,16 @@ import { addLargeValues } from "./commands/large-values.js";
 import { addLimits } from "./commands/limits.js";
 import { addLogin } from "./commands/login.js";
 import { addDev, addNodes, addTokens } from "./commands/nodes.js";
-import { addRuns } from "./commands/runs.js";
+import { addRuns } from "./commands/runs/runs.js";
 import { addSchedules } from "./commands/schedules.js";
 import { addChannels, addStates } from "./commands/states.js";
 import { addValues } from "./commands/values.js";
-import { addFindings, addTimers } from "./commands/why.js";
+import { addFindings, addTimers } from "./commands/runs/why.js";
 import { addWorkers } from "./commands/workers.js";
 import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
-import { addExamples } from "./examples.js";
+import { addExamples } from "./help/examples.js";
 import { setInvocation, type Invocation } from "./invocation.js";
-import { formats } from "./output.js";
+import { formats } from "./output/output.js";
 
 const mainGroup = "Commands:";
 const groups = {

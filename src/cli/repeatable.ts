@@ -3,7 +3,7 @@
  */
 import { Option } from "@commander-js/extra-typings";
 import { Failure, isSlctError } from "../../sdk/client.js";
-import { key } from "./arguments.js";
+import { key } from "./input/arguments.js";
 import { Unfinished, UsageError } from "./errors.js";
 
 export function requestIdOption() {

@@ -9,9 +9,9 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { baseUrl } from "../../api/wire/addresses.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
-import { TokenFile } from "../../sdk/client/token-file.js";
+import { TokenFile } from "../../sdk/client/http/token-file.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
-import { namedFolder, nearestFolder } from "./embedded-folder.js";
+import { namedFolder, nearestFolder } from "./local/embedded-folder.js";
 import { UsageError } from "./errors.js";
 
 export interface SettingsTarget {

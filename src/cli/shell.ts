@@ -5,19 +5,19 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { createClient, type CallOptions, type Client, type Codecs, type Json } from "../../sdk/client.js";
-import { Requester, type MutationOptions } from "../../sdk/client/request.js";
-import { moveClient } from "../../sdk/client/target.js";
-import { Transport, type Call } from "../../sdk/client/transport.js";
+import { Requester, type MutationOptions } from "../../sdk/client/http/request.js";
+import { moveClient } from "../../sdk/client/http/target.js";
+import { Transport, type Call } from "../../sdk/client/http/transport.js";
 import type { Use } from "../embedded/attachment.js";
-import { loadCodecs } from "./codecs.js";
+import { loadCodecs } from "./input/codecs.js";
 import { isPassing, messageOf, noteOf } from "./errors.js";
 import { invocationOf, type Invocation } from "./invocation.js";
-import { readJson, writeJson } from "./json.js";
+import { readJson, writeJson } from "./output/json.js";
 import type { Session } from "./login/session.js";
 import { Logins } from "./login/store.js";
-import { Output, type Format } from "./output.js";
+import { Output, type Format } from "./output/output.js";
 import { folderOf, followedTokenFile, placeOf, type Chosen } from "./settings.js";
-import { suggester, type Suggest } from "./suggestions.js";
+import { suggester, type Suggest } from "./output/suggestions.js";
 
 export interface Shell {
   readonly endpoints: readonly string[];

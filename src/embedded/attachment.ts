@@ -2,7 +2,7 @@
  * Keeps the node of a folder running for a program: it holds a connection, and starts the node again when that ends.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Address } from "../../sdk/client/target.js";
+import type { Address } from "../../sdk/client/http/target.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import type { Wanted } from "./claim.js";
 import type { Connection } from "./connection.js";

@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path";
 import { createClient, type Client, type ClientOptions, type RetryOptions } from "../../sdk/client.js";
-import { moveClient } from "../../sdk/client/target.js";
+import { moveClient } from "../../sdk/client/http/target.js";
 import { attach } from "./attachment.js";
 import { defaultDir } from "./folder.js";
 import { reviewHolds } from "./restored.js";

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { readIfThere, replaceFile } from "../../cluster/disk/directory.js";
-import type { Address } from "../../sdk/client/target.js";
+import type { Address } from "../../sdk/client/http/target.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import { fileNames } from "./folder.js";
 import type { Settings } from "./settings.js";

@@ -2,7 +2,7 @@
  * Describes the node of a new embedded folder, so that a restore can make one.
  */
 import type { NewNode } from "../../cluster/snapshots/restore.js";
-import { parseConfig } from "../node/config.js";
+import { parseConfig } from "../node/config/config.js";
 import { newClusterId, nodeId } from "./folder.js";
 
 /** Each call gives another cluster ID. After `restoreNode` with this node, `embed({ dir })` runs it. */

@@ -11,7 +11,7 @@ import { readIdentity } from "../../cluster/disk/identity.js";
 import { StorageError } from "../../cluster/disk/storage-error.js";
 import { closedLinks } from "../../cluster/links.js";
 import { freePorts, isFree } from "../cli/local/free-ports.js";
-import { newToken } from "../cli/token.js";
+import { newToken } from "../cli/setup/token.js";
 import { idleSignals } from "../node/signals.js";
 import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
 import { saltVariable } from "./fingerprint.js";

@@ -1,7 +1,7 @@
 /**
  * A folder that was restored from a backup begins held. Its program has no operator who would notice that, so it is told.
  */
-import { holdText, releaseCommand } from "../../protocol/holds.js";
+import { holdText, releaseCommand } from "../../protocol/http/holds.js";
 import type { Client } from "../../sdk/client.js";
 import { SlctError } from "../../sdk/values/errors.js";
 

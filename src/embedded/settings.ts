@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { nearest } from "../../protocol/near.js";
 import { SlctError } from "../../sdk/values/errors.js";
-import { options, variableOf, type OptionName, type Values } from "../node/options.js";
+import { options, variableOf, type OptionName, type Values } from "../node/config/options.js";
 
 /** The folder decides these, or they make sense only in a cluster that the network can reach. */
 const managed = [

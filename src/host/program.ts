@@ -11,7 +11,7 @@ import { urlHost } from "../../api/wire/addresses.js";
 import { defaultLimits } from "../../api/rules.js";
 import { Sessions } from "../../api/sessions/sessions.js";
 import { Credentials } from "../node/credentials.js";
-import type { Values } from "../node/options.js";
+import type { Values } from "../node/config/options.js";
 import { openLog } from "../node/process.js";
 import { closeServer } from "../node/shutdown.js";
 import { idleSignals, onSignal } from "../node/signals.js";

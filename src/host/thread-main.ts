@@ -5,7 +5,7 @@ import { getHeapStatistics } from "node:v8";
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { HttpRefusal } from "../../api/problem.js";
 import type { Outlet } from "../../api/sessions/host.js";
-import { overHttp } from "./worker/connect.js";
+import { overHttp } from "./worker/session/connect.js";
 import { Host } from "./worker/host.js";
 import { directHost } from "./direct.js";
 import { checkRoom } from "./heap.js";

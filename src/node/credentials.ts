@@ -12,7 +12,7 @@ import type { NodeConfig } from "../../cluster/config.js";
 import type { FileStatus } from "../../cluster/health/file-alarms.js";
 import { PeerKeys } from "../../cluster/peers/keys.js";
 import { openPeers } from "../../cluster/peers/mesh.js";
-import type { ApiConfig } from "./config.js";
+import type { ApiConfig } from "./config/config.js";
 import { readCertificate, readPeerKeys, readTokens, type DatedCertificate } from "./files.js";
 import { FollowedFiles } from "./follow-files.js";
 

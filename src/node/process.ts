@@ -3,9 +3,9 @@
  */
 import { fstatSync } from "node:fs";
 import { pino, type LogFn, type Logger } from "pino";
-import { JoinedChanges } from "./joined-changes.js";
-import { PipeLog } from "./pipe-log.js";
-import { textLine } from "./text-log.js";
+import { JoinedChanges } from "./log/joined-changes.js";
+import { PipeLog } from "./log/pipe.js";
+import { textLine } from "./log/text.js";
 
 /** Log lines up to this size wait in memory while the file cannot be written. Further lines are dropped. */
 const logBytesMax = 1024 * 1024;

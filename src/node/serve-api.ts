@@ -12,7 +12,7 @@ import { Sessions } from "../../api/sessions/sessions.js";
 import type { Node } from "../../cluster/node.js";
 import { listeningHost } from "../../cluster/peers/dialer.js";
 import { Acceptors } from "./acceptors.js";
-import type { ApiConfig } from "./config.js";
+import type { ApiConfig } from "./config/config.js";
 import type { Credentials } from "./credentials.js";
 import { Loopback } from "../host/loopback.js";
 import { HostThread } from "../host/thread.js";

@@ -9,7 +9,7 @@ import { StoreError } from "../../cluster/object-store/store.js";
 import type { BackupKey } from "../../cluster/backup/seal.js";
 import type { NodeConfig } from "../../cluster/config.js";
 import type { StoreAccess } from "../../cluster/settings/stores.js";
-import { settingRows } from "../../protocol/config.js";
+import { settingRows } from "../../protocol/http/config.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { withMountCheck } from "./mounted-folders.js";
 import type { StoreAlarm } from "./store-alarm.js";

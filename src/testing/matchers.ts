@@ -3,8 +3,8 @@
  *
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
-import { caseOps } from "../../protocol/case-ops.js";
-import type { Json, StateOut } from "../../protocol/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import type { Json, StateOut } from "../../protocol/http/responses.js";
 import { isDoneData } from "../../runs/format/format.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { nameOf, type ChannelLike } from "../../sdk/values/channel.js";

@@ -3,8 +3,8 @@
  */
 import { isDoneData, isRunData } from "../../runs/format/format.js";
 import type { RunContext, StepContext } from "../../sdk/workflow/context.js";
-import { callSite } from "../../sdk/workflow/sites.js";
-import { extended, type OwnContext } from "../../sdk/workflow/instance.js";
+import { callSite } from "../../sdk/workflow/guard/sites.js";
+import { extended, type OwnContext } from "../../sdk/workflow/replay/instance.js";
 import type { AnyDefinition } from "../../sdk/workflow/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
 import type { Fault, SentRequest } from "./test-cluster.js";

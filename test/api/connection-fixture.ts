@@ -6,8 +6,8 @@ import { request, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { onTestFinished, vi } from "vitest";
 import type { ApiOptions } from "../../api/server.js";
-import { connectionPath, connectionProtocol, headLine, isNodeHead } from "../../protocol/connection.js";
-import { MessageReader, responseLimits, type HeaderValues } from "../../protocol/connection.js";
+import { connectionPath, connectionProtocol, headLine, isNodeHead } from "../../protocol/http/connection.js";
+import { MessageReader, responseLimits, type HeaderValues } from "../../protocol/http/connection.js";
 import { startLocalServer } from "./local-server.js";
 
 export const until = <T>(holds: () => T | Promise<T>) => vi.waitUntil(holds, { interval: 2, timeout: 30_000 });

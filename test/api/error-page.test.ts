@@ -4,7 +4,7 @@ import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { problems } from "../../api/error-table.js";
 import { errorCodes } from "../../protocol/errors.js";
-import type { ProblemOut } from "../../protocol/responses.js";
+import type { ProblemOut } from "../../protocol/http/responses.js";
 import { startLocalServer } from "./local-server.js";
 
 const tokens = new TokenList();

@@ -5,9 +5,9 @@
 import { Ajv } from "ajv";
 import { expect } from "vitest";
 import { openapi } from "../../api/contract.js";
-import type { ProblemOut } from "../../protocol/responses.js";
-import type { FindingsOut } from "../../protocol/inspection.js";
-import type { RetryOut, RunOut, RunsChangedOut, RunsOut, TimelineOut } from "../../protocol/runs.js";
+import type { ProblemOut } from "../../protocol/http/responses.js";
+import type { FindingsOut } from "../../protocol/http/inspection.js";
+import type { RetryOut, RunOut, RunsChangedOut, RunsOut, TimelineOut } from "../../protocol/http/runs.js";
 import { cluster } from "../sdk/cluster-fixture.js";
 
 type Body = Partial<RunOut & RunsOut & TimelineOut & RetryOut & RunsChangedOut & FindingsOut & ProblemOut>;

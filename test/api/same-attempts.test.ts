@@ -1,7 +1,7 @@
 /** A node ends the attempts of a worker that has only HTTP, and the SDK ends its own. Both must store the same. */
 import { expect, test } from "vitest";
 import { Random } from "../../runs/format/random.js";
-import type { TaskOut } from "../../protocol/runs.js";
+import type { TaskOut } from "../../protocol/http/runs.js";
 import { activity, Failure, implement, type Activity } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { change } from "./run-fixture.js";

@@ -11,7 +11,7 @@ import { defaultLimits } from "../../api/rules.js";
 import type { ApiOptions } from "../../api/server.js";
 import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.js";
 import { Sessions } from "../../api/sessions/sessions.js";
-import { headLine } from "../../protocol/connection.js";
+import { headLine } from "../../protocol/http/connection.js";
 import { ask, begin, RawWorker } from "../host/raw-worker.js";
 import { rawConnection, requestText, until } from "./connection-fixture.js";
 import { startLocalServer } from "./local-server.js";

@@ -1,6 +1,6 @@
 /** The route of docs/api/runs.md. Who may use it: access.test.ts. */
 import { expect, test } from "vitest";
-import type { StreamOut } from "../../runs/format/streams.js";
+import type { StreamOut } from "../../runs/format/values/streams.js";
 import { channel, encrypted, workflow } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, run } from "./run-fixture.js";

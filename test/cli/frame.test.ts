@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { StoreError } from "../../cluster/object-store/store.js";
 import { exitCodeOf, exits, messageOf, UsageError } from "../../src/cli/errors.js";
-import { readJson, valueOf, writeJson } from "../../src/cli/json.js";
+import { readJson, valueOf, writeJson } from "../../src/cli/output/json.js";
 import { placeOf, writeContexts } from "../../src/cli/settings.js";
-import { ageText, aligned, visible } from "../../src/cli/text.js";
+import { ageText, aligned, visible } from "../../src/cli/output/text.js";
 import { SlctError } from "../../sdk/client.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));

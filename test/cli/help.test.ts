@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { commandsOf, commandsPage } from "../../tools/reference/commands.js";
-import { notes } from "../../src/cli/notes.js";
+import { notes } from "../../src/cli/help/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
 
 const commands = commandsOf(buildProgram());

@@ -1,6 +1,6 @@
 /** What `slct init` refuses before it writes a file. */
 import { expect, test } from "vitest";
-import { init } from "../../src/cli/init.js";
+import { init } from "../../src/cli/setup/init.js";
 import { emptyHome } from "./invoke.js";
 
 const origin = { dir: "data", nodeId: "n1", settings: {} };

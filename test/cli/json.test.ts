@@ -1,7 +1,7 @@
 /** The JSON that a command reads from a file. */
 import { describe, expect, test } from "vitest";
 import { messageOf } from "../../src/cli/errors.js";
-import { inputOf } from "../../src/cli/json.js";
+import { inputOf } from "../../src/cli/output/json.js";
 
 function errorOf(text: string): string {
   try {

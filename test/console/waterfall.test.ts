@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { rowsOf } from "../../console/timeline/rows.js";
 import { placeOf, scaleOf, ticksOf } from "../../console/timeline/scale.js";
-import type { RecordOut } from "../../protocol/runs.js";
+import type { RecordOut } from "../../protocol/http/runs.js";
 import { slicesOf, type Piece } from "../../runs/views/time-spent.js";
 
 const nowMs = 1000;

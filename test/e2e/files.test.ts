@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { freeRun } from "../../src/cli/local/free-ports.js";
-import { newToken } from "../../src/cli/token.js";
+import { newToken } from "../../src/cli/setup/token.js";
 import { spawnSlct } from "./cli/command.js";
 import { waitFor } from "./harness.js";
 

@@ -5,8 +5,8 @@
  * Three of four clients share the upgraded connections, and the others use plain HTTP.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Cutoff } from "../../sdk/client/cutoff.js";
-import { Link } from "../../sdk/client/link.js";
+import { Cutoff } from "../../sdk/client/http/cutoff.js";
+import { Link } from "../../sdk/client/http/link.js";
 import { Random } from "../../tools/random.js";
 import { ProcessCluster } from "../e2e/harness.js";
 import { agreedHash } from "../e2e/replicas.js";

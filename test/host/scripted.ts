@@ -4,8 +4,8 @@
 import { Ajv } from "ajv";
 import { onTestFinished } from "vitest";
 import { Host } from "../../src/host/worker/host.js";
-import { errorSchema } from "../../src/host/worker/schemas.js";
-import { hostMessage } from "../../src/host/worker/sent-schemas.js";
+import { errorSchema } from "../../src/host/worker/protocol/schemas.js";
+import { hostMessage } from "../../src/host/worker/protocol/sent-schemas.js";
 import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
 import type { Line } from "./raw-worker.js";
 

@@ -1,7 +1,7 @@
 /** What a response tells a person about failed compensations. */
 import { expect, test } from "vitest";
 import { endOf } from "../../runs/format/end.js";
-import { listedMax, repairOut } from "../../runs/requests/repair.js";
+import { listedMax, repairOut } from "../../runs/requests/repairs/repair.js";
 import { owedOf } from "../../runs/views/problem.js";
 
 test.for([

@@ -1,6 +1,6 @@
 /** Queries over runs: what they select, what they refuse, and how they count and change. */
 import { describe, expect, test, vi } from "vitest";
-import { groupsMax } from "../../protocol/queries.js";
+import { groupsMax } from "../../protocol/http/queries.js";
 import type { Client, Fetch, ListRunsOptions, SlctError } from "../../sdk/client.js";
 import { Failure, workflow, type RunContext } from "../../sdk/sdk.js";
 import type { MemoryNode } from "../../src/testing/memory-node.js";

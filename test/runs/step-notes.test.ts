@@ -1,6 +1,6 @@
 /** What a step notes for the timeline, and that its name has no meaning there. */
 import { expect, test } from "vitest";
-import { summarize } from "../../runs/format/step-summary.js";
+import { summarize } from "../../runs/format/values/step-summary.js";
 import { tokensOf } from "../../runs/views/timeline-tokens.js";
 import { activity, encrypted, implement, typed, workflow, type RunContext, type StepNotes } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";

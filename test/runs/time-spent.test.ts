@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { RecordOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { RecordOut, RunSummaryOut } from "../../protocol/http/runs.js";
 import { piecesOf, queuedMs, slicesOf, timeSpent, withAwaited, type Piece } from "../../runs/views/time-spent.js";
 
 const nowMs = 1000;

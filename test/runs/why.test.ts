@@ -1,7 +1,7 @@
 /** `slct run why` speaks of what the code waits for, with the names that the user wrote. */
 import { expect, test } from "vitest";
 import { keyPart } from "../../protocol/frozen/limits.js";
-import { limitOut } from "../../runs/requests/limits.js";
+import { limitOut } from "../../runs/requests/limits/limits.js";
 import { encrypted } from "../../sdk/client.js";
 import { Failure, object, typed, workflow, type RunContext } from "../../sdk/sdk.js";
 import { readFacts } from "../../src/cli/why/facts.js";

@@ -4,7 +4,7 @@
 import { cancelSelect, endChannel } from "../../protocol/frozen/names.js";
 import type { Command, CloseSpec, Condition, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
 import type { Callback, Limit, Settings } from "../../select/types.js";
-import { digestOf, optional } from "../../tools/sim/model/spelling.js";
+import { digestOf, optional } from "../../tools/sim/model/draw/spelling.js";
 import type { Names, Options } from "./language.js";
 import { parseBound, parseDuration, parseNeed, parseOptions, parseSelects, toRaw, Words } from "./language.js";
 

@@ -10,7 +10,7 @@ import { Machine } from "../../select/machine.js";
 import type { Command, Extras } from "../../select/command.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../select/types.js";
 import { Random } from "../../tools/random.js";
-import { settings } from "../../tools/sim/model/steps.js";
+import { settings } from "../../tools/sim/model/draw/steps.js";
 import { MapView } from "../../select/view.js";
 
 const commandsPerRun = 100;

@@ -9,7 +9,7 @@
  * returned (times absolute), `carry` with its `Result` still on it.
  */
 import { ruleId } from "../../protocol/frozen/limits.js";
-import { respell } from "../../tools/sim/model/spelling.js";
+import { respell } from "../../tools/sim/model/draw/spelling.js";
 import type { Bound, CaseSpec, ChanId, Need, Raw, Ref, RunMeant, Select, SelectSpec } from "../../select/types.js";
 
 /** What a line refers to by name. */

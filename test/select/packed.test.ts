@@ -10,7 +10,7 @@ import type { Deadline } from "../../select/timers/timer.js";
 import { MapView } from "../../select/view.js";
 import type { State } from "../../select/types.js";
 import { Random } from "../../tools/random.js";
-import { unpackAll } from "../../tools/sim/model/packed.js";
+import { unpackAll } from "../../tools/sim/model/checks/packed.js";
 import { put, recv, settings, TestEngine } from "./engine-fixture.js";
 
 /** Starts a run that ends at once. */

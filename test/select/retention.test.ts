@@ -6,7 +6,7 @@ import { cancelledLabel, owedLabel, resultChannel } from "../../protocol/frozen/
 import type { Command, PutCommand } from "../../select/command.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
-import { settings } from "../../tools/sim/model/steps.js";
+import { settings } from "../../tools/sim/model/draw/steps.js";
 import { playScript } from "./run.js";
 
 const { retentionMs } = settings;

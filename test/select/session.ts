@@ -7,13 +7,13 @@ import { chanSeen, waitersIn } from "../../select/channels/chan.js";
 import { dataOf } from "../../select/states/data.js";
 import { entriesOf } from "../../select/states/journal.js";
 import { compareDue, dueOf, isDeadlineKey, keys } from "../../select/keys.js";
-import { unpackAll } from "../../tools/sim/model/packed.js";
+import { unpackAll } from "../../tools/sim/model/checks/packed.js";
 import { Machine } from "../../select/machine.js";
 import type { Command } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Raw, Ref, Select, State } from "../../select/types.js";
 import { parseCommand } from "./command.js";
-import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/invariants.js";
+import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/checks/invariants.js";
 import { parseDuration, type Names } from "./language.js";
 import {
   fromRaw,

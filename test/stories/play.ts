@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ExpectStatic } from "vitest";
 import { createClient, supersedes, type Published } from "../../sdk/client.js";
-import type { RunOut, TimelineOut } from "../../protocol/runs.js";
+import type { RunOut, TimelineOut } from "../../protocol/http/runs.js";
 import { waitFor } from "../e2e/harness.js";
 import type { Stage } from "./stage.js";
 import type { Action, Story } from "./story.js";

@@ -7,8 +7,8 @@
  */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { Cutoff } from "../../sdk/client/cutoff.js";
-import { Link } from "../../sdk/client/link.js";
+import { Cutoff } from "../../sdk/client/http/cutoff.js";
+import { Link } from "../../sdk/client/http/link.js";
 import type { End, History } from "./checks/history.js";
 
 export interface Reply {

@@ -6,7 +6,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import type { NodeOut } from "../../protocol/responses.js";
+import type { NodeOut } from "../../protocol/http/responses.js";
 import type { ClusterFile, ClusterMember } from "../../src/cli/local/cluster-file.js";
 import { isReady, readCluster } from "../../src/cli/local/cluster-status.js";
 import { apiOf, logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";

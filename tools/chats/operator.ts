@@ -2,7 +2,7 @@
  * The operator, who knows nothing of chats and repairs their turns like any other runs.
  */
 import { questionStep } from "../../protocol/names.js";
-import type { RecordOut, RetryOut } from "../../protocol/runs.js";
+import type { RecordOut, RetryOut } from "../../protocol/http/runs.js";
 import { isSlctError } from "../../sdk/values/errors.js";
 import type { Action, Verb } from "./case.js";
 import { turnPrefix, type Stage } from "./stage.js";

@@ -1,7 +1,7 @@
 /**
  * Plays a case on a test cluster. At its end all slow calls finish, and the user loads the chat and writes a last message.
  */
-import type { RecordOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { RecordOut, RunSummaryOut } from "../../protocol/http/runs.js";
 import { nextTurn } from "../../src/testing/virtual-time.js";
 import type { Action, Case } from "./case.js";
 import type { History } from "./history.js";

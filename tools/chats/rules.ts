@@ -3,7 +3,7 @@
  */
 import { isToolUIPart, type UIMessage } from "ai";
 import { isEnd } from "../../runs/views/summary.js";
-import { answerId } from "../../sdk/ai/posts.js";
+import { answerId } from "../../sdk/ai/chat/posts.js";
 import type { Event, History } from "./history.js";
 import { callName, linesOfPage, linesOfPart, linesOfPrompt, textOf } from "./lines.js";
 import type { Outcome } from "./play.js";

@@ -4,7 +4,7 @@
 import { AbstractChat, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
 import type { ChatState, ChatStatus, UIMessage } from "ai";
 import { DurableChatTransport } from "../../sdk/ai/chat.js";
-import type { Post } from "../../sdk/ai/posts.js";
+import type { Post } from "../../sdk/ai/chat/posts.js";
 import type { Action } from "./case.js";
 import { chatKey, type Stage } from "./stage.js";
 import type { Input } from "./tools.js";

@@ -1,8 +1,8 @@
 /**
  * What the users of the program do: they start runs, and send them signals, requests and approvals.
  */
-import { runPath } from "../../protocol/paths.js";
-import { deskOf } from "./application.js";
+import { runPath } from "../../protocol/http/paths.js";
+import { deskOf } from "./program/application.js";
 import { isWorkflowName, uses, type Deed, type Overlap } from "./case.js";
 import { isOpen, lastOfEach, type Run } from "./history.js";
 import { nth, type Stage, type Venue } from "./stage.js";

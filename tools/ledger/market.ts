@@ -3,7 +3,7 @@
  */
 import { buffers, channelNames, type ChannelName, type Deed, type Side } from "./case.js";
 import type { Change, Holding, Run, Waiter } from "./history.js";
-import { valueOf } from "./paths.js";
+import { valueOf } from "./program/paths.js";
 import type { Stage } from "./stage.js";
 
 /** With these errors, a client learns that its send or its receive has had no effect. */

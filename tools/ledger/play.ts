@@ -8,7 +8,7 @@ import { isOpen, isSameRun, owes, type History, type Run } from "./history.js";
 import { Market } from "./market.js";
 import { isStopped, recover, repair, setStop, togglePause } from "./operator.js";
 import { Stage } from "./stage.js";
-import { takenLimit } from "./statements.js";
+import { takenLimit } from "./program/statements.js";
 import { rewindWindow, send } from "./window-actions.js";
 
 /** After all is fixed, the operator repairs each run at most so many times. */

@@ -4,14 +4,14 @@
 import type { Client } from "../../sdk/client.js";
 import type { Workflow } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
-import { codecOf, workflowsOf } from "./application.js";
-import type { Build, Sdk } from "./types.js";
+import { codecOf, workflowsOf } from "./program/application.js";
+import type { Build, Sdk } from "./program/types.js";
 import { Bank } from "./bank.js";
 import type { Case } from "./case.js";
 import { Fleet, type Releases } from "./fleet.js";
 import { History, type Output, type Run } from "./history.js";
 import { Observer, withPaths } from "./observer.js";
-import type { Input, Outside } from "./statements.js";
+import type { Input, Outside } from "./program/statements.js";
 import { loseResponse } from "./worker.js";
 
 export type Outcome<T> =

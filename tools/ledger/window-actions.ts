@@ -1,11 +1,11 @@
 /**
  * What people do to the window of a program: they send it events, and try to send its run back.
  */
-import { runPath } from "../../protocol/paths.js";
-import { depthMax } from "../../sdk/values/walk.js";
+import { runPath } from "../../protocol/http/paths.js";
+import { depthMax } from "../../sdk/values/stored/walk.js";
 import type { Deed } from "./case.js";
 import { nth, type Stage } from "./stage.js";
-import { editsOf } from "./windows.js";
+import { editsOf } from "./program/windows.js";
 
 const key = "a";
 const id = `edits/${key}`;

@@ -6,14 +6,14 @@ import type { Client, Clock } from "../../sdk/client.js";
 import type { StepContext } from "../../sdk/sdk.js";
 import type { TestCluster } from "../../src/testing/testing.js";
 import { Random, streamSeed } from "../random.js";
-import { codecOf, type Definitions } from "./application.js";
-import type { Sdk } from "./types.js";
+import { codecOf, type Definitions } from "./program/application.js";
+import type { Sdk } from "./program/types.js";
 import type { Bank } from "./bank.js";
 import type { Case } from "./case.js";
 import type { History, Order, WorkerInfo } from "./history.js";
 import type { Interpreter } from "./python/interpreter.js";
 import { PythonSession } from "./python/session.js";
-import type { Outside } from "./statements.js";
+import type { Outside } from "./program/statements.js";
 
 export type Fault = "dies before" | "dies after" | "loses the response to";
 

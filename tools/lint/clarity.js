@@ -31,7 +31,7 @@ const densePatterns = [
   },
   {
     selector: `Property[key.name="Op"] > ${number}, BinaryExpression${op} > ${number}`,
-    message: "Use `caseOps` of protocol/case-ops.ts instead of a number.",
+    message: "Use `caseOps` of protocol/http/case-ops.ts instead of a number.",
   },
 ];
 

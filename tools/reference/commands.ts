@@ -3,8 +3,8 @@
  */
 import { Help, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { exits } from "../../src/cli/errors.js";
-import { examplesOf } from "../../src/cli/examples.js";
-import { generalNotes, notes } from "../../src/cli/notes.js";
+import { examplesOf } from "../../src/cli/help/examples.js";
+import { generalNotes, notes } from "../../src/cli/help/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
 import { code } from "./markdown.js";
 import { markdownOf, tableOf } from "./plain-text.js";

@@ -2,7 +2,7 @@
  * Generates the last section of docs/guarantees.md from the constants. test/api/pages.test.ts compares it.
  */
 import { unreadMax } from "../../select/handover/values.js";
-import { openMax } from "../../protocol/connection.js";
+import { openMax } from "../../protocol/http/connection.js";
 import { defaultHttpOptions } from "../../api/http/http-server.js";
 import { defaultLimits as api } from "../../api/rules.js";
 import { bufferMax } from "../../api/wire/parts.js";
@@ -14,9 +14,9 @@ import { valueBytesMax } from "../../protocol/large-values.js";
 import { idBytesMax } from "../../protocol/names.js";
 import { unreadSignalsMax } from "../../runs/format/run.js";
 import { opLengthMax } from "../../sdk/interpreter/scope.js";
-import { selectsMax } from "../../sdk/interpreter/selects.js";
-import { depthMax } from "../../sdk/values/walk.js";
-import { concurrencyMax, itemsMax } from "../../sdk/workflow/map.js";
+import { selectsMax } from "../../sdk/interpreter/commit/selects.js";
+import { depthMax } from "../../sdk/values/stored/walk.js";
+import { concurrencyMax, itemsMax } from "../../sdk/workflow/operations/map.js";
 import { pollBytesMax } from "../../select/leases/demand.js";
 import { journalMax } from "../../select/states/journal.js";
 import { table } from "./markdown.js";

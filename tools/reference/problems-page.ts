@@ -1,8 +1,8 @@
 /**
  * Generates docs/reference/problems.md. The compiler demands a row for each code. test/api/pages.test.ts compares it.
  */
-import type { FindingOut } from "../../protocol/inspection.js";
-import type { RunProblemOut } from "../../protocol/runs.js";
+import type { FindingOut } from "../../protocol/http/inspection.js";
+import type { RunProblemOut } from "../../protocol/http/runs.js";
 import { code, table } from "./markdown.js";
 
 const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: string; readonly remedy: string }>> = {

@@ -28,33 +28,41 @@ in a workflow, a `Case[T]`. Where a method raises a code such as `ended`, it rai
 
 SECTIONS = {
     "Workflows and steps": [
-        "definitions",
-        "step_definitions",
-        "steps",
-        "step_context",
-        "context",
-        "publishing",
-        "execution",
-        "blocking",
+        "_workflows/definitions",
+        "steps/definitions",
+        "steps/steps",
+        "steps/context",
+        "_workflows/context",
+        "_workflows/publishing",
+        "replay/execution",
+        "replay/blocking",
     ],
-    "Waiting": ["selects", "_cases"],
-    "Children, loops and maps": ["calls", "loops", "maps"],
-    "Clients": ["_client", "_responses", "_schedules", "_streams", "_codec", "_classes", "_embedded"],
-    "Errors": ["_errors"],
-    "Workers": ["_worker", "_task", "check"],
-    "Interceptors": ["_interceptors", "otel"],
-    "Testing": ["cluster", "workers", "exploration", "server"],
-    "Agents": ["openai"],
+    "Waiting": ["_workflows/selects", "_client/cases"],
+    "Children, loops and maps": ["_workflows/calls", "_workflows/loops", "_workflows/maps"],
+    "Clients": [
+        "_client/client",
+        "_client/responses",
+        "_client/schedules",
+        "_client/streams",
+        "_values/codec",
+        "_values/classes",
+        "slct/_embedded",
+    ],
+    "Errors": ["slct/_errors"],
+    "Workers": ["_worker/worker", "_worker/task", "_workflows/check"],
+    "Interceptors": ["slct/_interceptors", "slct/otel"],
+    "Testing": ["_testing/cluster", "_testing/workers", "_testing/exploration", "_testing/server"],
+    "Agents": ["slct/openai"],
 }
-"""The modules whose public names each section has, in this order."""
+"""The modules whose public names each section has, in this order. Each is named by its folder and its stem."""
 
 ENTRIES = {"__init__": "slct", "testing": "slct.testing", "openai": "slct.openai", "otel": "slct.otel"}
 """The modules with an `__all__`, and the names under which programs import them."""
 
 ALIASES = {
-    "_responses": ["StatusFilter"],
-    "_runs": ["Until"],
-    "_settings": ["Verify"],
+    "_client/responses": ["StatusFilter"],
+    "_client/runs": ["Until"],
+    "_http/settings": ["Verify"],
     "_workflows/definitions": ["Limits", "Target"],
     "_workflows/calls": ["CallOptions"],
 }
@@ -238,7 +246,8 @@ def page() -> str:
     entries: dict[str, list[tuple[int, str]]] = {stem: [] for stems in SECTIONS.values() for stem in stems}
     for module, prefix, name in public_names():
         line = find(module.body, name)[0].lineno
-        entries[module.path.stem].append((line, name_entry(module, f"{prefix}.{name}", name)))
+        home = f"{module.path.parent.name}/{module.path.stem}"
+        entries[home].append((line, name_entry(module, f"{prefix}.{name}", name)))
     sections = {
         title: [text for stem in stems for _, text in sorted(entries[stem])] for title, stems in SECTIONS.items()
     }

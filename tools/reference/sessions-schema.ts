@@ -2,8 +2,16 @@
  * The last section of docs/api/sessions.md, from the schemas of the host.
  */
 import type { SchemaObject } from "ajv";
-import { command, error, errorSchema, hello, levelsMax, message, name } from "../../src/host/worker/schemas.js";
-import { event, events, hostMessage } from "../../src/host/worker/sent-schemas.js";
+import {
+  command,
+  error,
+  errorSchema,
+  hello,
+  levelsMax,
+  message,
+  name,
+} from "../../src/host/worker/protocol/schemas.js";
+import { event, events, hostMessage } from "../../src/host/worker/protocol/sent-schemas.js";
 import { code, table } from "./markdown.js";
 
 type Fields = Readonly<Record<string, SchemaObject>>;

@@ -16,7 +16,7 @@ import { takeBackup } from "./backup.js";
 import { wallStartMs } from "./cluster/clock.js";
 import type { SimConfig } from "./config.js";
 import type { Loop } from "./loop.js";
-import { commandOf } from "./model/steps.js";
+import { commandOf } from "./model/draw/steps.js";
 import type { SimNode } from "./cluster/node.js";
 import type { Attempt, Oracle } from "./checks/oracle.js";
 import { mix, Random, streamSeed } from "../random.js";

@@ -2,10 +2,10 @@
 
 from typing import TypeVar
 
-from .._client import AsyncClient, Client
+from .._client.client import AsyncClient, Client
 from .._errors import SlctError
-from .._request import Call
-from .._workflows.execution import bug_listeners
+from .._http.request import Call
+from .._workflows.replay.execution import bug_listeners
 from .transports import Control
 
 T = TypeVar("T")

@@ -7,12 +7,12 @@ from dataclasses import replace
 from datetime import datetime, timedelta, timezone
 from typing import Any, TypeVar
 
-from .._client import AsyncClient, Client
-from .._codec import Codec
-from .._codecs import Codecs
+from .._client.client import AsyncClient, Client
 from .._errors import SlctError
+from .._http.request import Duration, given, milliseconds
 from .._interceptors import Interceptor
-from .._request import Duration, given, milliseconds
+from .._values.codec import Codec
+from .._values.codecs import Codecs
 from .._workflows.definitions import Batch, Debounce, Schedule, Workflow
 from .clients import AsyncTestClient, Bugs, TestClient
 from .exploration import ANY, Signals, play_all, scenario_of, step_names

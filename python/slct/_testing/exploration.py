@@ -5,12 +5,12 @@ import traceback
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Protocol, TypeAlias
 
-from .._client import Client
+from .._client.client import Client
 from .._errors import Failure, SlctError, frames_of
-from .._request import given
+from .._http.request import given
 from .._subclasses import class_named
 from .._workflows.definitions import Workflow
-from .._workflows.steps import Step
+from .._workflows.steps.steps import Step
 from .transports import Control
 
 Signals: TypeAlias = Mapping[str, object] | Sequence[tuple[str, object]]

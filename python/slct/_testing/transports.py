@@ -10,10 +10,10 @@ from typing import Any
 
 from .. import _background
 from .._errors import SlctError
-from .._failover import Attempt, Failed, Response, _is_end_of_wait, read_response
-from .._request import NodeResponse, Request, given, milliseconds
-from .._settings import read_settings
-from .._transport import Transport, _to_httpx
+from .._http.failover import Attempt, Failed, Response, _is_end_of_wait, read_response
+from .._http.request import NodeResponse, Request, given, milliseconds
+from .._http.settings import read_settings
+from .._http.transport import Transport, _to_httpx
 
 in_worker = contextvars.ContextVar("slct.testing.in_worker", default=False)
 """True in the steps and activities of a test's worker."""

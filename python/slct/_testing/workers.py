@@ -8,10 +8,10 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from typing import Any, TypeAlias
 
 from .. import _background
-from .._client import Client
-from .._codec import Codec
-from .._worker import Worker
-from .._workflows.service import Service
+from .._client.client import Client
+from .._values.codec import Codec
+from .._worker.worker import Worker
+from .._workflows.session.service import Service
 from .transports import Control, Plain, in_worker
 
 Activities: TypeAlias = Mapping[str, Sequence[Callable[..., Any]] | Mapping[str, Callable[..., Any]]]

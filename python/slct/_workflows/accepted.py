@@ -3,19 +3,19 @@
 import time
 from typing import Any, Literal, TypeAlias
 
-from .._decode import Reading, decode_as, has_checks
-from .._encode import invalid
 from .._errors import Failure, SlctError
-from .._forms import plain
-from .._hints import cached
-from .._matching import has_record
-from .._pydantic import future_from
-from .defaults import filled_in
+from .._values.decode import Reading, decode_as, has_checks
+from .._values.encode import invalid
+from .._values.forms import plain
+from .._values.hints import cached
+from .._values.matching import has_record
+from .._values.pydantic_types import future_from
 from .definitions import Workflow
-from .execution import Execution, branch_for
+from .guard.defaults import filled_in
 from .inputs import json_of
-from .plain_data import hash_of
-from .wire import Wire
+from .replay.execution import Execution, branch_for
+from .session.wire import Wire
+from .steps.plain_data import hash_of
 
 Source: TypeAlias = Literal["step", "state", "run", "sender"]
 """Who has written a value: a step or a loop of this run, another run as its result, or any program."""

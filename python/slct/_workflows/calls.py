@@ -6,19 +6,19 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, TypedDict, TypeVar, overload
 
-from .._cases import Case
-from .._encode import encode, encode_with_forms
+from .._client.cases import Case
 from .._errors import Failure
-from .._hints import TypeForm
-from .._large import pack
-from .._request import Duration, given, instant, milliseconds
+from .._http.request import Duration, given, instant, milliseconds
+from .._values.encode import encode, encode_with_forms
+from .._values.hints import TypeForm
+from .._values.large import pack
 from .accepted import read_result
 from .definitions import Startable, Workflow
-from .execution import branch_for
 from .failures import write_error
-from .step_definitions import Retry, write_retry
-from .waits import Issued, raise_held
-from .wire import Wire
+from .replay.execution import branch_for
+from .replay.waits import Issued, raise_held
+from .session.wire import Wire
+from .steps.definitions import Retry, write_retry
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

@@ -10,18 +10,18 @@ from queue import SimpleQueue
 from typing import Any, Literal
 
 from .. import _background
-from .._client import AsyncClient, Client
+from .._client.client import AsyncClient, Client
 from .._errors import SlctError
-from .._large import Large
-from .._request import given
-from .._settings import Settings, read_hosts
-from .._transfers import Recent, Transfers
+from .._http.request import given
+from .._http.settings import Settings, read_hosts
+from .._values.large import Large
+from .._worker.transfers import Recent, Transfers
 from .definitions import Batch, Debounce, Definitions, Workflow
-from .exchange import Exchange
-from .executions import Executions
-from .service import is_refusal
-from .session import Session
-from .wire import Wire
+from .replay.executions import Executions
+from .session.exchange import Exchange
+from .session.service import is_refusal
+from .session.session import Session
+from .session.wire import Wire
 
 
 @dataclass(frozen=True)

@@ -7,13 +7,13 @@ from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, ParamSpec
 from uuid import UUID
 
-from .._encode import encode_with_forms
-from .blocking import invoke
+from .._values.encode import encode_with_forms
 from .definitions import Workflow
-from .execution import Info, branch_for, current
-from .forgotten import check_discarded
-from .step_definitions import parameters_of
-from .steps import Step
+from .guard.forgotten import check_discarded
+from .replay.blocking import invoke
+from .replay.execution import Info, branch_for, current
+from .steps.definitions import parameters_of
+from .steps.steps import Step
 
 P = ParamSpec("P")
 

@@ -8,13 +8,13 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, Protocol, TypeAlias, TypeVar, overload
 
-from .._activity import resolve_hint, signature_of
-from .._decode import check_readable
-from .._encode import encode, encode_with_forms
 from .._errors import SlctError
-from .._request import Duration, check_type, given, milliseconds
+from .._http.request import Duration, check_type, given, milliseconds
+from .._values.decode import check_readable
+from .._values.encode import encode, encode_with_forms
+from .._worker.activity import resolve_hint, signature_of
 from .inputs import default_at, sent_as
-from .wire import Wire
+from .session.wire import Wire
 
 In = TypeVar("In")
 Out = TypeVar("Out")

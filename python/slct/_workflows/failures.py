@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from .._decode import WHOLE, decode_as, shown
-from .._encode import encode_with_forms
 from .._errors import Failure, SlctError, describe, main_error, trace_of
-from .._forms import revive, stored_json
+from .._http.request import given
 from .._remote_errors import read_error, split_details
-from .._request import given
 from .._subclasses import blank, class_named, mixed_class, name_of, with_attributes, write_classes
-from . import places
-from .wire import Wire
+from .._values.decode import WHOLE, decode_as, shown
+from .._values.encode import encode_with_forms
+from .._values.forms import revive, stored_json
+from .guard import places
+from .session.wire import Wire
 
 # The most exceptions that are followed from one.
 ERRORS_MAX = 2048

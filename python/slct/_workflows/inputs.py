@@ -3,10 +3,10 @@
 from contextlib import suppress
 from typing import Any
 
-from .._encode import encode
 from .._errors import SlctError
-from .._hints import form_of
-from .._shapes import fields, is_record
+from .._values.encode import encode
+from .._values.hints import form_of
+from .._values.shapes import fields, is_record
 
 
 def json_of(value: Any) -> Any:

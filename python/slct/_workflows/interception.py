@@ -4,12 +4,12 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Literal, NamedTuple
 
-from .._forms import plain
 from .._interceptors import Hooks, Message, RunEnd, WorkflowCall, around, notify, written_headers
 from .._remote_errors import read_error
-from .execution import Execution
+from .._values.forms import plain
 from .failures import bug_in
-from .wire import Wire
+from .replay.execution import Execution
+from .session.wire import Wire
 
 # The most runs whose headers are kept for their end. A run that ends on another worker leaves them behind.
 SEEN_MAX = 10_000

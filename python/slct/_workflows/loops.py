@@ -8,19 +8,19 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar, overload
 
-from .._activity import signature_of
-from .._hints import form_of
-from .._large import INLINE_STATE_BYTES_MAX, pack
+from .._values.hints import form_of
+from .._values.large import INLINE_STATE_BYTES_MAX, pack
+from .._worker.activity import signature_of
 from .accepted import read_result
-from .blocking import invoke
 from .definitions import hint_of, result_hint_of
-from .endings import settled
-from .execution import Branch, Held, Operation, Scope, branch_for
 from .failures import causes_of, read_failure
-from .held import hold
-from .outer_variables import outer_changes, refuse_changes
-from .waits import Pending, arrival, begin, named
-from .wire import Wire
+from .guard.outer_variables import outer_changes, refuse_changes
+from .replay.blocking import invoke
+from .replay.endings import settled
+from .replay.execution import Branch, Held, Operation, Scope, branch_for
+from .replay.held import hold
+from .replay.waits import Pending, arrival, begin, named
+from .session.wire import Wire
 
 State = TypeVar("State")
 T = TypeVar("T")

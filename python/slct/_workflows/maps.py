@@ -14,15 +14,15 @@ from enum import Enum
 from typing import Any, TypeVar, overload
 from uuid import UUID
 
-from .._encode import encode
 from .._errors import SlctError
-from .._pydantic import is_model
-from .blocking import invoke
-from .endings import settled
-from .execution import Branch, Held, Scope, branch_for
+from .._values.encode import encode
+from .._values.pydantic_types import is_model
 from .failures import add_causes, bug_in, causes_of
-from .held import hold
-from .waits import Pending, begin, named, wait
+from .replay.blocking import invoke
+from .replay.endings import settled
+from .replay.execution import Branch, Held, Scope, branch_for
+from .replay.held import hold
+from .replay.waits import Pending, begin, named, wait
 
 Item = TypeVar("Item")
 T = TypeVar("T")

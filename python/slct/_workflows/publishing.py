@@ -2,13 +2,13 @@
 
 from typing import Any
 
-from .._encode import encode_with_forms
 from .._errors import SlctError
-from .._forms import to_json
-from .execution import current
-from .step_context import check_stream, current_step
-from .steps import step
-from .waits import Pending
+from .._values.encode import encode_with_forms
+from .._values.forms import to_json
+from .replay.execution import current
+from .replay.waits import Pending
+from .steps.context import check_stream, current_step
+from .steps.steps import step
 
 # The service stores 512 Ki characters for a value. A codec makes it up to a third longer.
 VALUE_BYTES_MAX = 256 * 1024

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
-from .._cases import (
+from .._client.cases import (
     Case,
     Cases,
     NamedCase,
@@ -18,22 +18,22 @@ from .._cases import (
     recv,
     write_need,
 )
-from .._decode import decode
-from .._encode import SPARSE, encode
 from .._errors import Failure, SlctError, describe
-from .._hints import TypeForm
-from .._large import pack
-from .._request import Duration, Namespace, milliseconds, seconds
+from .._http.request import Duration, Namespace, milliseconds, seconds
+from .._values.decode import decode
+from .._values.encode import SPARSE, encode
+from .._values.hints import TypeForm
+from .._values.large import pack
 from .accepted import read_result, read_sent
 from .calls import Promise
-from .execution import Branch, Operation, branch_for, must_be_awaited
 from .failures import read_failure
-from .held import note_value_used
-from .receipts import note_receive
-from .taken_requests import Taken, note_taken
-from .tasks import gathering_of
-from .waits import Pending, begin, named, wait
-from .wire import Wire
+from .replay.execution import Branch, Operation, branch_for, must_be_awaited
+from .replay.held import note_value_used
+from .replay.receipts import note_receive
+from .replay.taken_requests import Taken, note_taken
+from .replay.tasks import gathering_of
+from .replay.waits import Pending, begin, named, wait
+from .session.wire import Wire
 
 T = TypeVar("T")
 

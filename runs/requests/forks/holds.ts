@@ -6,7 +6,7 @@
  * So a refund can overtake only a step that the fork has already been allowed to begin.
  */
 import { errorOf } from "../../format/format.js";
-import { seedMark, type Hold, type Reversal } from "../../format/forks.js";
+import { seedMark, type Hold, type Reversal } from "../../format/repairs/forks.js";
 import type { RunningData } from "../../format/run.js";
 import { holdBeforeCompensating, holdBeforeWork, reversalByEnd } from "../../rules/fork-holds.js";
 import type { Member, Notices, SharedChild } from "../../rules/fork-holds.js";
@@ -14,9 +14,9 @@ import { endedIn, isFoundAgain } from "../../rules/rewind/children.js";
 import { behindCompensation } from "../../rules/rewind/rewind.js";
 import { copiedLength } from "../../rules/rewind/risks.js";
 import type { RunView } from "../../views/summary.js";
-import { inGroups } from "../repair.js";
-import { journalOf } from "../rewind/children.js";
-import { loadOther } from "../rewind/descendants.js";
+import { inGroups } from "../repairs/repair.js";
+import { journalOf } from "../rewind/children/children.js";
+import { loadOther } from "../rewind/children/descendants.js";
 import type { StateApi } from "../service.js";
 import { ignoring, withRun } from "../states.js";
 import { forksOf, noticesOf, originalsOf, recordReversal } from "./records.js";

@@ -1,13 +1,19 @@
 /**
- * Reads and writes the records that a fork and its originals have of each other: see runs/format/forks.ts.
+ * Reads and writes the records that a fork and its originals have of each other: see runs/format/repairs/forks.ts.
  */
-import { caseOps } from "../../../protocol/case-ops.js";
+import { caseOps } from "../../../protocol/http/case-ops.js";
 import { forksChannel, reversalsChannel } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/paths.js";
-import { causeMark, forkRecordsMax, type Acceptance, type ForkRecord, type Reversal } from "../../format/forks.js";
+import { pageMax } from "../../../protocol/http/paths.js";
+import {
+  causeMark,
+  forkRecordsMax,
+  type Acceptance,
+  type ForkRecord,
+  type Reversal,
+} from "../../format/repairs/forks.js";
 import type { Notices } from "../../rules/fork-holds.js";
 import type { RunView } from "../../views/summary.js";
-import { loadOther } from "../rewind/descendants.js";
+import { loadOther } from "../rewind/children/descendants.js";
 import type { StateApi } from "../service.js";
 import { ignoring } from "../states.js";
 

@@ -5,8 +5,8 @@
  * have noted its origin. Otherwise the history of its state may still have the parent.
  */
 import { splitId } from "../../../protocol/frozen/names.js";
-import type { StateOut } from "../../../protocol/responses.js";
-import { originsOf, type Origin } from "../../format/ancestry.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
+import { originsOf, type Origin } from "../../format/repairs/ancestry.js";
 import { viewOf, type RunView } from "../../views/summary.js";
 import type { StateApi } from "../service.js";
 import { apart, checkReadable, decodeRun, ignoring } from "../states.js";

@@ -3,11 +3,11 @@
  * would show that.
  *
  * A repair and a new message can happen at the same time. So each writes first and then looks for the other, and at
- * least one of them cancels the old turn. sdk/ai/next-turn.ts has the other side.
+ * least one of them cancels the old turn. sdk/ai/chat/next-turn.ts has the other side.
  */
-import type { StatesOut } from "../../../protocol/responses.js";
+import type { StatesOut } from "../../../protocol/http/responses.js";
 import { isEncodedValue } from "../../../protocol/encoded-values.js";
-import { pageMax } from "../../../protocol/paths.js";
+import { pageMax } from "../../../protocol/http/paths.js";
 import type { RunView } from "../../views/summary.js";
 import { cancel } from "../end.js";
 import type { StateApi } from "../service.js";

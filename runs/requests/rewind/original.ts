@@ -6,16 +6,16 @@ import { childrenIn, endedIn, isFoundAgain } from "../../rules/rewind/children.j
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
 import { copiedLength, epochOf, isWork, type Risk } from "../../rules/rewind/risks.js";
-import { seedMark } from "../../format/forks.js";
+import { seedMark } from "../../format/repairs/forks.js";
 import type { JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { noticesOf, originalsMax, originalsOf } from "../forks/records.js";
 import { repeatsOfForks } from "../forks/repeats.js";
-import { inGroups } from "../repair.js";
+import { inGroups } from "../repairs/repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring, loadRun } from "../states.js";
-import { journalOf } from "./children.js";
-import { loadOther } from "./descendants.js";
+import { journalOf } from "./children/children.js";
+import { loadOther } from "./children/descendants.js";
 
 interface Doubts {
   readonly risks: Risk[];

@@ -5,7 +5,7 @@ import { journalChange } from "../../format/format.js";
 import { rewind, type Rewind, type RewindRequest } from "../../rules/rewind/rewind.js";
 import type { StoredData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
-import { hidesSteps, readOutline, storedLength } from "../outline.js";
+import { hidesSteps, readOutline, storedLength } from "../repairs/outline.js";
 import type { StateApi } from "../service.js";
 
 /**

@@ -11,11 +11,11 @@ import {
   type Child,
 } from "../../rules/rewind/children.js";
 import type { RunView } from "../../views/summary.js";
-import { inGroups } from "../repair.js";
+import { inGroups } from "../repairs/repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring } from "../states.js";
 import { viewEvenIfHidden } from "./ancestors.js";
-import { journalOf } from "./children.js";
+import { journalOf } from "./children/children.js";
 
 export interface Start extends Child {
   /** The run whose journal has the start, without its namespace. */

@@ -2,20 +2,20 @@
  * Reads the signals in the inboxes of a run, and the signals that would be lost with a deleted child. This changes
  * nothing.
  */
-import { caseOps } from "../../../protocol/case-ops.js";
-import type { ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
+import { caseOps } from "../../../protocol/http/case-ops.js";
+import type { ChannelsOut, Json, ResultOut } from "../../../protocol/http/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { inboxName, inboxPrefix, isInboxOf, promiseOpIn, requestNameIn } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/paths.js";
+import { pageMax } from "../../../protocol/http/paths.js";
 import { acceptsRequest, replyOp, valuesIn, type Values } from "../../rules/rewind/values.js";
 import { labelOf } from "../../format/operation.js";
 import { storedSignalOf, type JournalEntry } from "../../format/run.js";
-import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
+import { unreadOp, type DroppedOut } from "../../../protocol/http/runs.js";
 import type { RunView } from "../../views/summary.js";
-import { originals } from "../outline.js";
+import { originals } from "../repairs/outline.js";
 import type { StateApi } from "../service.js";
 import { loadRun, ignoring } from "../states.js";
-import { journalOf } from "./children.js";
+import { journalOf } from "./children/children.js";
 
 type Receiver = Pick<RunView, "state" | "space" | "ownId">;
 

@@ -3,8 +3,8 @@
  */
 import { estimatedValues } from "../../../migrations/runs/loops.js";
 import type { Received } from "../../format/run.js";
-import { caseOps } from "../../../protocol/case-ops.js";
-import type { Json, ResultOut } from "../../../protocol/responses.js";
+import { caseOps } from "../../../protocol/http/case-ops.js";
+import type { Json, ResultOut } from "../../../protocol/http/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, errorOf, isOperation, readAs } from "../../format/format.js";
 import {
@@ -30,12 +30,12 @@ import {
   withFailedIterations,
 } from "../../rules/rewind/values.js";
 import type { JournalEntry, PastEntry } from "../../format/run.js";
-import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
-import { originals } from "../outline.js";
-import { inGroups, listedMax } from "../repair.js";
+import { unreadOp, type DroppedOut } from "../../../protocol/http/runs.js";
+import { originals } from "../repairs/outline.js";
+import { inGroups, listedMax } from "../repairs/repair.js";
 import type { StateApi } from "../service.js";
 import { decode, ignoring } from "../states.js";
-import { Descendants, mayRepeatRuns } from "./descendants.js";
+import { Descendants, mayRepeatRuns } from "./children/descendants.js";
 import {
   droppedRequest,
   droppedSignal,

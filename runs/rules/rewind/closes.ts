@@ -2,7 +2,7 @@
  * Decides about the channels that the dropped entries have closed. The code closes them again, and must not fail because
  * of its own earlier close. A cancellation and the resolution of a promise are closes too.
  */
-import { caseOps } from "../../../protocol/case-ops.js";
+import { caseOps } from "../../../protocol/http/case-ops.js";
 import { cancelChannel } from "../../../protocol/frozen/names.js";
 import { isPrivateTo, isPromiseOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";

@@ -6,10 +6,10 @@
  */
 import { cancelChannel } from "../../../protocol/frozen/names.js";
 import { isPrivateTo } from "../../../protocol/names.js";
-import type { SetAsideOut } from "../../../protocol/runs.js";
+import type { SetAsideOut } from "../../../protocol/http/runs.js";
 import { closedChannelOf } from "../../format/format.js";
 import { labelOf, parseLabel } from "../../format/operation.js";
-import type { Rollback } from "../../format/rollback.js";
+import type { Rollback } from "../../format/repairs/rollback.js";
 import type { JournalEntry } from "../../format/run.js";
 import { withFailedIterations } from "./values.js";
 

@@ -2,10 +2,10 @@
  * A forced resume changes a run in place: it withdraws the waits that it sets aside, and keeps all others with their
  * results. Any other rewind replaces all waits, and so starts each timer again.
  */
-import { caseOps } from "../../../protocol/case-ops.js";
+import { caseOps } from "../../../protocol/http/case-ops.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
-import type { PatchBody } from "../../../protocol/requests.js";
-import type { SelectOut } from "../../../protocol/responses.js";
+import type { PatchBody } from "../../../protocol/http/requests.js";
+import type { SelectOut } from "../../../protocol/http/responses.js";
 import { packRetries, unpackRetries } from "../../format/failed-steps.js";
 import { readPlaceName, readRetakeSelect, readRetrySelect, wakeSelect, type RunningData } from "../../format/run.js";
 import type { Rewind } from "./rewind.js";

@@ -5,9 +5,9 @@
  * rules to the entries that it cuts off. A worker applies them to the entries that its probe drops, and to finished
  * iterations.
  */
-import { caseOps } from "../../../protocol/case-ops.js";
+import { caseOps } from "../../../protocol/http/case-ops.js";
 import { isOpaque } from "../../../protocol/large-values.js";
-import type { ResultOut } from "../../../protocol/responses.js";
+import type { ResultOut } from "../../../protocol/http/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, readAs, readStepNotes } from "../../format/format.js";
 import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";

@@ -5,7 +5,7 @@ import { present } from "../../../protocol/frozen/present.js";
 import { labelsMax } from "../../../protocol/labels.js";
 import { nearest } from "../../../protocol/near.js";
 import { durationMs, isLimit, unambiguous } from "../../values/duration.js";
-import { fromStored, passing, storedInput } from "../../values/json.js";
+import { fromStored, passing, storedInput } from "../../values/stored/json.js";
 import { wrapped } from "../../values/start.js";
 import type { DefinitionRef } from "../../values/reference.js";
 import type { MessageRef } from "../../values/start.js";

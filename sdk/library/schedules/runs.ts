@@ -11,7 +11,7 @@ import type { DefinitionRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { RunContext } from "../../workflow/context.js";
 import { define } from "../../workflow/definition.js";
-import type { OwnContext } from "../../workflow/instance.js";
+import type { OwnContext } from "../../workflow/replay/instance.js";
 import { isAlive, type Run, type RunWithStanding } from "./overlap.js";
 
 /** The workflow to start, as JSON. */

@@ -1,10 +1,10 @@
 /**
  * The check before a deployment: replays the runs of a cluster with new code. This file chooses the runs.
  */
-import type { StateOut } from "../../../protocol/responses.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
 import { markLabel } from "../../../protocol/labels.js";
 import type { Client } from "../../client.js";
-import { accessOf, codecsOf } from "../../client/access.js";
+import { accessOf, codecsOf } from "../../client/runs/access.js";
 import { codecKind } from "../../client/checks.js";
 import { heldCodecs } from "../../client/clock.js";
 import { queuesOf, type Implementation } from "../../library/activity.js";
@@ -14,7 +14,7 @@ import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required
 import type { KindsOf } from "../../values/options.js";
 import type * as web from "../../values/web.js";
 import { readBytesMaxOf, type Runnable } from "../registry.js";
-import type { ReplayOptions } from "../replay.js";
+import type { ReplayOptions } from "../repairs/replay.js";
 import { Reader } from "./reading.js";
 import { reportOf, type CheckCounts, type CheckReport } from "./report.js";
 import { planningTypes, Survey } from "./survey.js";

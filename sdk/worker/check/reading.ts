@@ -1,7 +1,7 @@
 /**
  * The requests of a check. All of them only read.
  */
-import type { Json, StateOut } from "../../../protocol/responses.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.js";
 import type { DefinitionOut } from "../../../protocol/definitions.js";
 import { isRunData } from "../../../runs/format/format.js";
 import { prefixOf } from "../../../protocol/names.js";
@@ -9,14 +9,14 @@ import { labelOf } from "../../../runs/format/operation.js";
 import { isEnvelope, runOf, type RunData, type RunningData } from "../../../runs/format/run.js";
 import { upTo } from "../../../protocol/serves.js";
 import type { Client } from "../../client.js";
-import type { CallOptions } from "../../client/request.js";
-import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states.js";
-import { storesOf } from "../../client/access.js";
-import type { Codecs } from "../../values/codec.js";
-import { read, readResults, type Coding } from "../../values/coding.js";
+import type { CallOptions } from "../../client/http/request.js";
+import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states/states.js";
+import { storesOf } from "../../client/runs/access.js";
+import type { Codecs } from "../../values/codecs/codec.js";
+import { read, readResults, type Coding } from "../../values/codecs/coding.js";
 import { SlctError, ignoring } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
-import { withJournal } from "../../values/stored.js";
+import { withJournal } from "../../values/stored/stored.js";
 
 /** The most states in one page. The service also ends a page at a certain size. */
 const pageStates = 250;

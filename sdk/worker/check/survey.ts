@@ -4,13 +4,13 @@
 import { Refusals } from "./refusals.js";
 import type { CheckFinding } from "./report.js";
 import { checkSource } from "../source.js";
-import type { StateOut } from "../../../protocol/responses.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
 import { queuedName } from "../../../runs/format/internal.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
 import { scheduleName, typeOf } from "../../../protocol/names.js";
 import type { DoneData, RunningData } from "../../../runs/format/run.js";
 import { isOlder } from "../../../protocol/serves.js";
-import type { WholeState } from "../../client/states.js";
+import type { WholeState } from "../../client/states/states.js";
 import type { AnyDefinition } from "../../workflow/definition.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";

@@ -8,7 +8,7 @@ import { newestOf, type DefinitionOut } from "../../../protocol/definitions.js";
 import { isOlder } from "../../../protocol/serves.js";
 import { hasChangesOf } from "../../interpreter/for-worker.js";
 import type { AnyDefinition } from "../../workflow/definition.js";
-import { unwrapped } from "../../workflow/wrapping.js";
+import { unwrapped } from "../../workflow/guard/wrapping.js";
 import { counted, Tally, type CheckFinding } from "./report.js";
 
 /** What one run needs of the code. */

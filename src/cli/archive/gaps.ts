@@ -7,7 +7,7 @@
  */
 import { ignoring } from "../../../sdk/values/errors.js";
 import { exits, Stopped } from "../errors.js";
-import { spanText } from "../text.js";
+import { spanText } from "../output/text.js";
 import type { End } from "./files.js";
 import type { Progress } from "./progress.js";
 import { runsOf, type Source } from "./source.js";

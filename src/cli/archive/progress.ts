@@ -6,7 +6,7 @@
  */
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { exits, Stopped, UsageError } from "../errors.js";
-import { option } from "../suggestions.js";
+import { option } from "../output/suggestions.js";
 import { archiveFormat, filesAfter, readEnds, type End } from "./files.js";
 
 /** Which runs an archive has. An empty string limits nothing. */

@@ -4,7 +4,7 @@
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { transfer } from "../../../cluster/object-store/transfer.js";
 import { isSlctError, SlctError } from "../../../sdk/client.js";
-import { BrokenDownload, DamagedValue, download, isRefusedByStore } from "../download.js";
+import { BrokenDownload, DamagedValue, download, isRefusedByStore } from "../states/download.js";
 import { Unfinished } from "../errors.js";
 import { callsOf, checkGivenUp, type Line, type Source } from "./source.js";
 

@@ -2,7 +2,7 @@
  * `slct backup` and `slct restore`. They load the code of a node only when they run.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { instant, whole } from "../arguments.js";
+import { instant, whole } from "../input/arguments.js";
 import { UsageError } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, outputOf } from "../shell.js";
@@ -59,7 +59,7 @@ export function addBackup(program: Command): void {
       "after `remove`: also if no restored cluster has a backup at that URL. Large values then stay, unless --values-to names their store",
     )
     .action(async (file, url, { stale, dataDir, withoutValues, allowMissingValues, ...flags }, command) => {
-      const { backUp, backUpDirectory, check, removeFrom } = await import("../backups.js");
+      const { backUp, backUpDirectory, check, removeFrom } = await import("../backup/backups.js");
       const out = outputOf(command);
       const invocation = invocationOf(command);
       // These are no subcommands, because `slct backup verify` saves a file of that name.
@@ -104,6 +104,6 @@ export function addRestore(program: Command): void {
     .option("--members <list>", "all members of the new cluster: ID=HOST:PORT=URL,…")
     .action(async (options, command) => {
       process.umask(0o077);
-      await (await import("../backups.js")).restore(outputOf(command), invocationOf(command), options);
+      await (await import("../backup/backups.js")).restore(outputOf(command), invocationOf(command), options);
     });
 }

@@ -4,13 +4,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "@commander-js/extra-typings";
 import { createClient, durationMs, SlctError } from "../../../sdk/client.js";
-import { machineOf, time, whole } from "../arguments.js";
+import { machineOf, time, whole } from "../input/arguments.js";
 import { bench } from "../bench.js";
 import { isPassing, Unfinished } from "../errors.js";
-import { confirm } from "../input.js";
+import { confirm } from "../input/input.js";
 import { act, show, type Shell } from "../shell.js";
 import { problemsOf } from "../../../protocol/health.js";
-import { statusText } from "../status.js";
+import { statusText } from "../output/status.js";
 import { addBackup } from "./backups.js";
 
 /** The time for a change of the members or the leader. It may have to wait for an election. */

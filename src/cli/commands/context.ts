@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { noteOf, UsageError } from "../errors.js";
 import { invocationOf } from "../invocation.js";
-import type { Columns } from "../output.js";
+import type { Columns } from "../output/output.js";
 import { checkedTokenFile, contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.js";
 import { outputOf } from "../shell.js";
 

@@ -4,7 +4,7 @@
 import type { Command } from "@commander-js/extra-typings";
 import { ownerOf, type DefinedLimit, type DefinitionOut } from "../../../protocol/definitions.js";
 import { UsageError } from "../errors.js";
-import type { Columns } from "../output.js";
+import type { Columns } from "../output/output.js";
 import { act, type Shell } from "../shell.js";
 
 export function addDefinitions(program: Command): void {

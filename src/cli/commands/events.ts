@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { EventOut } from "../../../sdk/client.js";
-import { whole } from "../arguments.js";
+import { whole } from "../input/arguments.js";
 import { act } from "../shell.js";
 
 export function addEvents(program: Command): void {

@@ -3,11 +3,11 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { splitId } from "../../../protocol/frozen/names.js";
-import { holdText, releaseCommand, releaseOutcome, type HoldOut } from "../../../protocol/holds.js";
+import { holdText, releaseCommand, releaseOutcome, type HoldOut } from "../../../protocol/http/holds.js";
 import { isWorkflowName } from "../../../protocol/names.js";
 import { Stopped, UsageError, exits } from "../errors.js";
 import { act, type Shell } from "../shell.js";
-import { visible } from "../text.js";
+import { visible } from "../output/text.js";
 
 export function addHolds(program: Command): void {
   const command = (name: string, text: string) =>

@@ -2,9 +2,9 @@
  * `slct host`: its flags, which have the names and ranges of those of a node. The program: src/host/program.ts.
  */
 import { InvalidArgumentError, type Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import type { Option } from "../../node/option-kinds.js";
-import { options } from "../../node/options.js";
-import { whole } from "../arguments.js";
+import type { Option } from "../../node/config/option-kinds.js";
+import { options } from "../../node/config/options.js";
+import { whole } from "../input/arguments.js";
 import { UsageError } from "../errors.js";
 import { endpointsOf } from "../settings.js";
 

@@ -10,12 +10,12 @@ import { isBytes, type SweepOut, type ValueCountOut } from "../../../protocol/la
 import { countText } from "../../../runs/views/phrase.js";
 import { byteCountText } from "../../../runs/views/value-text.js";
 import type { Codecs } from "../../../sdk/client.js";
-import { randomHex } from "../../../sdk/client/request.js";
-import { key } from "../arguments.js";
-import { download } from "../download.js";
+import { randomHex } from "../../../sdk/client/http/request.js";
+import { key } from "../input/arguments.js";
+import { download } from "../states/download.js";
 import { exits, Stopped, UsageError } from "../errors.js";
 import { act, type Shell } from "../shell.js";
-import { ageText, visible } from "../text.js";
+import { ageText, visible } from "../output/text.js";
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 

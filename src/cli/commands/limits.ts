@@ -5,10 +5,10 @@ import { Option, type Command } from "@commander-js/extra-typings";
 import type { LimitKind } from "../../../protocol/frozen/limits.js";
 import { limitKinds, type LimitOut } from "../../../protocol/limits.js";
 import { limitRows, limitTexts, type LimitRow } from "../../../runs/views/limits.js";
-import type { LimitValues } from "../../../sdk/client/limits.js";
-import { key } from "../arguments.js";
+import type { LimitValues } from "../../../sdk/client/runs/limits.js";
+import { key } from "../input/arguments.js";
 import { UsageError } from "../errors.js";
-import type { Columns } from "../output.js";
+import type { Columns } from "../output/output.js";
 import { act, show, type Shell } from "../shell.js";
 
 type Choice = Pick<LimitValues, "key" | "keyed">;

@@ -7,14 +7,14 @@ import { nearest } from "../../../protocol/near.js";
 import { SlctError } from "../../../sdk/client.js";
 import type { Schedules, ScheduleView } from "../../../sdk/schedules.js";
 import { ignoring } from "../../../sdk/values/errors.js";
-import { instant } from "../arguments.js";
+import { instant } from "../input/arguments.js";
 import { noteOf } from "../errors.js";
-import { confirm } from "../input.js";
-import type { Columns } from "../output.js";
+import { confirm } from "../input/input.js";
+import type { Columns } from "../output/output.js";
 import { skippedText } from "../../../runs/views/change-text.js";
 import { scheduleIn, scheduleTexts } from "../../../runs/views/schedules.js";
 import { act, show, type Shell } from "../shell.js";
-import { aligned } from "../text.js";
+import { aligned } from "../output/text.js";
 
 const changes = {
   pause: { done: "paused", field: "Paused" },

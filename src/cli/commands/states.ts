@@ -3,19 +3,19 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { SlctError, type ChannelOut, type StateOut } from "../../../sdk/client.js";
-import type { CountsOut } from "../../../protocol/responses.js";
-import { channelPath } from "../../../sdk/client/channels.js";
-import { readJournal } from "../../../sdk/client/states.js";
+import type { CountsOut } from "../../../protocol/http/responses.js";
+import { channelPath } from "../../../sdk/client/states/channels.js";
+import { readJournal } from "../../../sdk/client/states/states.js";
 import { objectionToChange, type Change } from "../../../runs/format/internal.js";
-import { pageMax, statePath } from "../../../protocol/paths.js";
-import { instant, whole } from "../arguments.js";
-import { channelText } from "../channel-text.js";
-import { since, stateText, statusText, waitText } from "../describe.js";
-import { editState } from "../edit.js";
-import { refuseUnclearFilters } from "../filter-flags.js";
-import { importStates } from "../import.js";
-import { confirm, inputLines } from "../input.js";
-import { valueOf, writeJson } from "../json.js";
+import { pageMax, statePath } from "../../../protocol/http/paths.js";
+import { instant, whole } from "../input/arguments.js";
+import { channelText } from "../output/channel-text.js";
+import { since, stateText, statusText, waitText } from "../output/describe.js";
+import { editState } from "../states/edit.js";
+import { refuseUnclearFilters } from "../input/filter-flags.js";
+import { importStates } from "../states/import.js";
+import { confirm, inputLines } from "../input/input.js";
+import { valueOf, writeJson } from "../output/json.js";
 import { askAt, each, list } from "../many.js";
 import { act, show, type Request, type Shell } from "../shell.js";
 

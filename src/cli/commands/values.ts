@@ -5,17 +5,17 @@
  * dies meanwhile, or when the user repeats the command with the same `--request-id`.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { CaseBody } from "../../../protocol/requests.js";
+import type { CaseBody } from "../../../protocol/http/requests.js";
 import { SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
-import { decodeResult } from "../../../sdk/client/channel-values.js";
-import { channelPath } from "../../../sdk/client/channels.js";
-import { endOfLeg, inLegs, randomHex } from "../../../sdk/client/request.js";
-import { encodeSent } from "../../../sdk/values/encoded-values.js";
-import { key, time } from "../arguments.js";
-import { readCase } from "../cases.js";
+import { decodeResult } from "../../../sdk/client/states/channel-values.js";
+import { channelPath } from "../../../sdk/client/states/channels.js";
+import { endOfLeg, inLegs, randomHex } from "../../../sdk/client/http/request.js";
+import { encodeSent } from "../../../sdk/values/codecs/encoded-values.js";
+import { key, time } from "../input/arguments.js";
+import { readCase } from "../input/cases.js";
 import { noteOf, Unfinished, UsageError } from "../errors.js";
-import { inputLines } from "../input.js";
-import { valueOf, writeJson } from "../json.js";
+import { inputLines } from "../input/input.js";
+import { valueOf, writeJson } from "../output/json.js";
 import { repeatable, type OnEffect } from "../repeatable.js";
 import { act, type Shell } from "../shell.js";
 

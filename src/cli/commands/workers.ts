@@ -2,10 +2,10 @@
  * `slct workers` and `slct queues`: who polls for which workflows, and how many runs wait for them.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { QueueOut, WorkerOut } from "../../../protocol/runs.js";
-import { since } from "../describe.js";
+import type { QueueOut, WorkerOut } from "../../../protocol/http/runs.js";
+import { since } from "../output/describe.js";
 import { noteOf } from "../errors.js";
-import type { Columns } from "../output.js";
+import type { Columns } from "../output/output.js";
 import { act, show, type Shell } from "../shell.js";
 
 /** A node remembers a poll for this long. */

@@ -5,7 +5,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { defaultLimits } from "../../../api/rules.js";
-import { compactJson } from "../../../api/wire/json-reader.js";
+import { compactJson } from "../../../api/wire/json/reader.js";
 import { readIfThere, replaceFile } from "../../../cluster/disk/directory.js";
 import { isEmbedded } from "../../embedded/folder.js";
 import { freePorts } from "./free-ports.js";

@@ -4,15 +4,15 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { IssuerAway } from "../../../login/issuer.js";
 import { revoke, SignInNeeded } from "../../../login/login.js";
-import type { SignInOut } from "../../../protocol/sign-in.js";
+import type { SignInOut } from "../../../protocol/http/sign-in.js";
 import { createClient, isSlctError } from "../../../sdk/client.js";
-import { Transport } from "../../../sdk/client/transport.js";
+import { Transport } from "../../../sdk/client/http/transport.js";
 import { exits, noteOf, Stopped, UsageError } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { openBrowser } from "../local/browser.js";
 import { endpointsOf, folderOf, placeOf } from "../settings.js";
 import { contactMs, outputOf } from "../shell.js";
-import { visible } from "../text.js";
+import { visible } from "../output/text.js";
 import { signInByDevice } from "./device-flow.js";
 import { Logins } from "./store.js";
 

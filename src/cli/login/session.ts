@@ -2,7 +2,7 @@
  * Uses a stored sign-in for the requests of a command.
  */
 import { SignedIn, type Fetch } from "../../../login/signed-fetch.js";
-import type { SignInOut } from "../../../protocol/sign-in.js";
+import type { SignInOut } from "../../../protocol/http/sign-in.js";
 import type { Logins, SavedLogin } from "./store.js";
 
 export interface Session {

@@ -2,7 +2,7 @@
  * Writes a phrase of an explanation, with its times as they are at one moment.
  */
 import type { Phrase, Time } from "../../../runs/views/phrase.js";
-import { ageText, spanText } from "../text.js";
+import { ageText, spanText } from "../output/text.js";
 
 export function phraseText(phrase: Phrase, nowMs: number): string {
   return phrase.map((part) => (typeof part === "string" ? part : lengthText(part, nowMs))).join("");

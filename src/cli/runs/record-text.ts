@@ -6,12 +6,12 @@ import { tokensText } from "../../../runs/views/timeline-tokens.js";
 import { itemsText } from "../../../runs/format/maps.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { inboxPrefix, isInboxOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.js";
-import { kindText, repairText } from "../../../runs/format/repair.js";
-import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
-import { titleOf, traceLines } from "../../../runs/format/trace.js";
+import { kindText, repairText } from "../../../runs/format/repairs/repair.js";
+import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/http/runs.js";
+import { titleOf, traceLines } from "../../../runs/format/values/trace.js";
 import { readableJson } from "../../../runs/views/value-text.js";
-import { valueText } from "../json.js";
-import { ageText, cut, spanText, timeText, visible } from "../text.js";
+import { valueText } from "../output/json.js";
+import { ageText, cut, spanText, timeText, visible } from "../output/text.js";
 import { isOpen } from "./tree.js";
 
 export interface RecordText {

@@ -5,8 +5,8 @@ import { resetSentence, settledSentence } from "../../../runs/views/change-text.
 import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../../runs/views/repair-text.js";
 import { setAsideSentence, unlistedSentence } from "../../../runs/views/repair-text.js";
 import { hasUnlisted } from "../../../runs/views/totals.js";
-import type { RetryOut, RunsChangedOut, SetAsideOut, TotalOut } from "../../../protocol/runs.js";
-import { aligned, visible } from "../text.js";
+import type { RetryOut, RunsChangedOut, SetAsideOut, TotalOut } from "../../../protocol/http/runs.js";
+import { aligned, visible } from "../output/text.js";
 
 type Line = string | false;
 

@@ -3,13 +3,13 @@
  */
 import { problemPhrase } from "../../../runs/views/explanation.js";
 import { countText } from "../../../runs/views/phrase.js";
-import type { ErrorOut, RunOut } from "../../../protocol/runs.js";
+import type { ErrorOut, RunOut } from "../../../protocol/http/runs.js";
 import { childOf, timeSpent, withAwaited, type Span } from "../../../runs/views/time-spent.js";
 import { tokensOf, tokensText } from "../../../runs/views/timeline-tokens.js";
-import { traceLinesIn } from "../../../runs/format/trace.js";
-import { fetchHints, valueText } from "../json.js";
-import type { Suggest } from "../suggestions.js";
-import { ageText, cut, spanText, timeText, visible, wrapped } from "../text.js";
+import { traceLinesIn } from "../../../runs/format/values/trace.js";
+import { fetchHints, valueText } from "../output/json.js";
+import type { Suggest } from "../output/suggestions.js";
+import { ageText, cut, spanText, timeText, visible, wrapped } from "../output/text.js";
 import { phraseText } from "./phrase-text.js";
 import { errorText, frameLines } from "./record-text.js";
 import { timelineLines, type Layout } from "./timeline-text.js";

@@ -1,11 +1,11 @@
 /**
  * Prints the values of a stream. Strings follow each other as text, and any other value has a line of JSON.
  */
-import type { Json } from "../../../protocol/responses.js";
-import { plainOf } from "../json.js";
+import type { Json } from "../../../protocol/http/responses.js";
+import { plainOf } from "../output/json.js";
 import { supersedes, type Published } from "../../../sdk/client.js";
 import { noteOf } from "../errors.js";
-import type { Output } from "../output.js";
+import type { Output } from "../output/output.js";
 
 interface Printed {
   readonly first: Published<Json>;

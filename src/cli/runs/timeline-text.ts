@@ -3,7 +3,7 @@
  */
 import stringWidth from "string-width";
 import { childOf, queuedMs } from "../../../runs/views/time-spent.js";
-import { aligned, cut, visible, wrapped } from "../text.js";
+import { aligned, cut, visible, wrapped } from "../output/text.js";
 import { recordText, type RecordText } from "./record-text.js";
 import { endOf, type Timeline, type Tree } from "./tree.js";
 

@@ -5,8 +5,8 @@
  */
 import { repairPrefaces, type Action, type RepairAdvice } from "../../../runs/views/advice.js";
 import { splitId } from "../../../protocol/frozen/names.js";
-import type { LimitWaitOut } from "../../../protocol/runs.js";
-import { option, type Suggest } from "../suggestions.js";
+import type { LimitWaitOut } from "../../../protocol/http/runs.js";
+import { option, type Suggest } from "../output/suggestions.js";
 
 export function actionText(action: Action, suggest: Suggest): string {
   const command = commandOf(action, suggest);

@@ -3,14 +3,14 @@
  *
  * Only the first is needed. The rest is left out if the token or a codec hides it.
  */
-import { approvalInbox, askedCall } from "../../../sdk/ai/names.js";
-import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
+import { approvalInbox, askedCall } from "../../../sdk/ai/agent/names.js";
+import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
 import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
-import type { RunOut } from "../../../protocol/runs.js";
+import type { RunOut } from "../../../protocol/http/runs.js";
 import type { Surroundings } from "../../../runs/views/situation.js";
 import { inboxNamesIn } from "../../../runs/views/waiting.js";
 import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
-import { readSurroundings } from "../../../sdk/client/blockers.js";
+import { readSurroundings } from "../../../sdk/client/runs/blockers.js";
 
 export interface Facts extends Surroundings {
   readonly why: WhyOut;

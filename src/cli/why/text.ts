@@ -2,16 +2,16 @@
  * The text of `slct run why`: the explanation, with a list of the waits and of the wait-for graph.
  */
 import { explain } from "../../../runs/views/explanation.js";
-import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
+import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, requestNameIn } from "../../../protocol/names.js";
 import { countText } from "../../../runs/views/phrase.js";
 import { isOfLimit } from "../../../protocol/frozen/limits.js";
 import { awaitedText, isUnserved } from "../../../runs/views/waiting.js";
-import { since } from "../describe.js";
+import { since } from "../output/describe.js";
 import { phraseText } from "../runs/phrase-text.js";
-import { suggester } from "../suggestions.js";
-import { ageText, timeText, visible } from "../text.js";
+import { suggester } from "../output/suggestions.js";
+import { ageText, timeText, visible } from "../output/text.js";
 import { actionText, repairAdviceText } from "./advice.js";
 import type { Facts } from "./facts.js";
 

@@ -6,25 +6,25 @@
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { hasForm } from "../../../protocol/large-values.js";
 import { prefixOf } from "../../../protocol/names.js";
-import type { Json } from "../../../protocol/responses.js";
+import type { Json } from "../../../protocol/http/responses.js";
 import { taskOp, type TaskInput } from "../../../runs/format/run.js";
 import { definedFor, hiddenFields, offersIn, type Queue as KnownQueue } from "../../../runs/rules/task-needs.js";
 import { limitsOf } from "../../../runs/rules/task.js";
 import type { Client } from "../../../sdk/client.js";
-import { accessOf, storesOf, type Access } from "../../../sdk/client/access.js";
-import { definitionsOfType } from "../../../sdk/client/limits.js";
+import { accessOf, storesOf, type Access } from "../../../sdk/client/runs/access.js";
+import { definitionsOfType } from "../../../sdk/client/runs/limits.js";
 import type { Run } from "../../../sdk/interpreter/for-code.js";
 import { activity, implement, queuesOf } from "../../../sdk/library/activity.js";
 import { isSlctError, SlctError } from "../../../sdk/values/errors.js";
 import type { StepContext } from "../../../sdk/workflow/context.js";
 import type { AnyDefinition, HostedQueue } from "../../../sdk/workflow/definition.js";
-import type { OwnContext, RemoteCode } from "../../../sdk/workflow/instance.js";
-import type { Surroundings } from "./execution.js";
-import type { Link } from "./link.js";
-import type { DeclaredActivity } from "./messages.js";
-import { wrong } from "./schemas.js";
-import { fromWire, toWire } from "./values.js";
-import { weightOf } from "./weight.js";
+import type { OwnContext, RemoteCode } from "../../../sdk/workflow/replay/instance.js";
+import type { Surroundings } from "./execution/execution.js";
+import type { Link } from "./session/link.js";
+import type { DeclaredActivity } from "./protocol/messages.js";
+import { wrong } from "./protocol/schemas.js";
+import { fromWire, toWire } from "./protocol/values.js";
+import { weightOf } from "./session/weight.js";
 
 /** How often a task whose input is being read is checked for a cancellation. */
 const lookMs = 1000;

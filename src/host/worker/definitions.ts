@@ -1,20 +1,20 @@
 /**
  * What a worker has declared, as definitions of the TypeScript SDK.
  */
-import type { Json } from "../../../protocol/responses.js";
+import type { Json } from "../../../protocol/http/responses.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { batch, debounce } from "../../../sdk/library/windows.js";
 import { scheduler } from "../../../sdk/library/schedules/scheduler.js";
 import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { OwnContext } from "../../../sdk/workflow/instance.js";
+import type { OwnContext } from "../../../sdk/workflow/replay/instance.js";
 import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
 import { workflow } from "../../../sdk/workflow/workflow.js";
-import { hostReadBytesMax } from "../../../sdk/values/coding.js";
+import { hostReadBytesMax } from "../../../sdk/values/codecs/coding.js";
 import { queuesFor } from "./activities.js";
-import { Execution, type Surroundings } from "./execution.js";
+import { Execution, type Surroundings } from "./execution/execution.js";
 import { askForFields } from "./fields.js";
-import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
-import { targetOf, type HostedWorkflow } from "./starts.js";
+import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./protocol/messages.js";
+import { targetOf, type HostedWorkflow } from "./execution/starts.js";
 
 /** @throws SlctError, RangeError or TypeError for a wrong declaration */
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyDefinition[] {

@@ -1,10 +1,10 @@
 /**
  * Asks the worker for the fields of an encoded input that limits read. The host gets nothing else of that input.
  */
-import type { Json } from "../../../protocol/responses.js";
+import type { Json } from "../../../protocol/http/responses.js";
 import { SlctError } from "../../../sdk/values/errors.js";
-import type { Link } from "./link.js";
-import { wrong } from "./schemas.js";
+import type { Link } from "./session/link.js";
+import { wrong } from "./protocol/schemas.js";
 
 /** @returns an input that has only these fields. @throws SlctError if the worker cannot read the input, or the session ends */
 export async function askForFields(link: Link, Value: Json, Fields: readonly string[]): Promise<Json> {

@@ -3,13 +3,13 @@
  *
  * It has the sessions, and divides its memory among them. src/host/ serves it over HTTP.
  */
-import { randomHex } from "../../../sdk/client/request.js";
+import { randomHex } from "../../../sdk/client/http/request.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
-import type { Caller, Connect } from "./connect.js";
-import type { Outlet } from "./link.js";
-import { readHello, readMessages } from "./reading.js";
-import { endOf, Session, type End } from "./session.js";
-import { weightOf } from "./weight.js";
+import type { Caller, Connect } from "./session/connect.js";
+import type { Outlet } from "./session/link.js";
+import { readHello, readMessages } from "./protocol/reading.js";
+import { endOf, Session, type End } from "./session/session.js";
+import { weightOf } from "./session/weight.js";
 
 export type { Caller, End, Outlet };
 

@@ -12,9 +12,9 @@ import { messages, type Plan } from "../../../sdk/library/schedules/scheduler.js
 import { schedules } from "../../../sdk/schedules.js";
 import { isSlctError } from "../../../sdk/values/errors.js";
 import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { Hello } from "./messages.js";
-import { targetOf } from "./starts.js";
-import { fromWire } from "./values.js";
+import type { Hello } from "./protocol/messages.js";
+import { targetOf } from "./execution/starts.js";
+import { fromWire } from "./protocol/values.js";
 
 type Versions = NonNullable<Plan["declared"]>;
 

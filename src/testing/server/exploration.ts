@@ -5,10 +5,10 @@
  */
 import { SlctError } from "../../../protocol/errors.js";
 import { present } from "../../../protocol/frozen/present.js";
-import type { Connect } from "../../host/worker/connect.js";
+import type { Connect } from "../../host/worker/session/connect.js";
 import type { Host } from "../../host/worker/host.js";
 import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { Instance, OwnContext } from "../../../sdk/workflow/instance.js";
+import type { Instance, OwnContext } from "../../../sdk/workflow/replay/instance.js";
 import { explore } from "../explore.js";
 import { readPlan } from "../plan.js";
 import type { TestCluster } from "../test-cluster.js";

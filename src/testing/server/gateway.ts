@@ -7,7 +7,7 @@ import { pipeline } from "node:stream/promises";
 import type { Request, Response as Outgoing } from "express";
 import { workerOf } from "../../../api/wire/query.js";
 import { SlctError } from "../../../protocol/errors.js";
-import type { TaskOut } from "../../../protocol/runs.js";
+import type { TaskOut } from "../../../protocol/http/runs.js";
 import type { TestCluster } from "../test-cluster.js";
 import { Pollers } from "./pollers.js";
 import { Timekeeper } from "./timekeeper.js";

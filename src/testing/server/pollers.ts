@@ -1,7 +1,7 @@
 /**
  * What the workers of activities are busy with, so that virtual time waits for them. Only their requests tell it.
  */
-import type { TaskOut } from "../../../protocol/runs.js";
+import type { TaskOut } from "../../../protocol/http/runs.js";
 
 export class Pollers {
   /** By worker: the paths that it is about to poll again, and the locks of its tasks. */

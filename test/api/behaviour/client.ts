@@ -15,7 +15,7 @@ import type {
   SpawnedOut,
   StateOut,
   StatesOut,
-} from "../../../protocol/responses.js";
+} from "../../../protocol/http/responses.js";
 
 /** The service under test. */
 export interface Target {

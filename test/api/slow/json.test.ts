@@ -3,9 +3,9 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { joinChunks, listChunks } from "../../../api/wire/json-writer.js";
-import { compactJson, parseBody } from "../../../api/wire/json-reader.js";
-import type { Envelope, JsonLimits } from "../../../api/wire/json-reader.js";
+import { joinChunks, listChunks } from "../../../api/wire/json/writer.js";
+import { compactJson, parseBody } from "../../../api/wire/json/reader.js";
+import type { Envelope, JsonLimits } from "../../../api/wire/json/reader.js";
 import { defaultLimits } from "../../../api/rules.js";
 import { SlctError } from "../../../protocol/errors.js";
 import { fieldsOf } from "../../../api/wire/fields.js";

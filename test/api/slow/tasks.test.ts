@@ -1,6 +1,6 @@
 /** The routes of docs/api/runs.md, with real callers, and TypeScript workers at the same queue. */
 import { describe, expect, test } from "vitest";
-import type { TaskOut } from "../../../protocol/runs.js";
+import type { TaskOut } from "../../../protocol/http/runs.js";
 import { activity, encrypted, implement, workflow, type ActivityOptions, type Failure } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { ask, change } from "../run-fixture.js";

@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { openObjectStore } from "../../../cluster/object-store/open.js";
 import { StoreError } from "../../../cluster/object-store/store.js";
 import type { Reference } from "../../../protocol/large-values.js";
-import { Transport } from "../../../sdk/client/transport.js";
+import { Transport } from "../../../sdk/client/http/transport.js";
 import { encrypted, Failure, workflow } from "../../../sdk/sdk.js";
 import { exportRuns, type Export } from "../../../src/cli/archive/export.js";
 import { hourMs, hourOf } from "../../../src/cli/archive/files.js";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
 import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.js";
-import { Timers } from "../../../cluster/requests/timers.js";
+import { Timers } from "../../../cluster/requests/deadlines/timers.js";
 import { votersOf } from "../../../raft/configuration.js";
 import { SlctError } from "../../../protocol/errors.js";
 import { dueOf } from "../../../select/keys.js";

@@ -1,10 +1,10 @@
 /** Workers and queues as a node sees them, from the entries of the real engine. */
 import { describe, expect, test } from "vitest";
-import { Inspector } from "../../../cluster/requests/inspector.js";
-import { listedMax } from "../../../cluster/requests/roster.js";
+import { Inspector } from "../../../cluster/requests/inspection/inspector.js";
+import { listedMax } from "../../../cluster/requests/inspection/roster.js";
 import { countTypes, typeRowsMax } from "../../../cluster/requests/search.js";
 import { systemTime } from "../../../cluster/environment.js";
-import type { QueuesOut, WorkersOut } from "../../../protocol/runs.js";
+import type { QueuesOut, WorkersOut } from "../../../protocol/http/runs.js";
 import type { Command, CommandOf } from "../../../select/command.js";
 import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../cluster/inspect/workers.js";
 import { keys } from "../../../select/keys.js";

@@ -1,6 +1,6 @@
 /** The timers of a leader with the real engine. Submitted commands are applied at the time of the fake clock. */
 import { expect } from "vitest";
-import { Timers } from "../../../cluster/requests/timers.js";
+import { Timers } from "../../../cluster/requests/deadlines/timers.js";
 import { keys } from "../../../select/keys.js";
 import type { Command } from "../../../select/command.js";
 import type { State } from "../../../select/types.js";

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/worker-heartbeats.js";
+import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/deadlines/worker-heartbeats.js";
 import { SlctError } from "../../../protocol/errors.js";
-import type { WorkerHeartbeat } from "../../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
 import { Engine } from "../engine.js";

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { claimsOf, differencesOf, withFormer } from "../../../cluster/settings/rules.js";
 import type { Settings } from "../../../select/types.js";
-import { parseConfig } from "../../../src/node/config.js";
+import { parseConfig } from "../../../src/node/config/config.js";
 import { settings as engineSettings, TestEngine } from "../../select/engine-fixture.js";
 
 const dayMs = 86_400_000;

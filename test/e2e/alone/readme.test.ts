@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import ts from "typescript";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import type { WorkersOut } from "../../../protocol/runs.js";
+import type { WorkersOut } from "../../../protocol/http/runs.js";
 import { clusterScript } from "../../../scripts/cluster-child.js";
 import { shellVariables } from "../cli/command.js";
 import { atPort, runAll } from "../console.js";

@@ -3,7 +3,7 @@
  */
 import { gunzipSync } from "node:zlib";
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import type { RunOut } from "../../../protocol/runs.js";
+import type { RunOut } from "../../../protocol/http/runs.js";
 import type { Timeline } from "../../../src/cli/runs/tree.js";
 
 export type Line = Omit<RunOut, "Now"> & Timeline & { readonly Format: number; readonly Exact?: string };

@@ -4,13 +4,13 @@
 import { on } from "node:events";
 import { describe, expect, test } from "vitest";
 import { explain } from "../../../runs/views/explanation.js";
-import type { WhyOut } from "../../../protocol/inspection.js";
-import type { RunOut } from "../../../protocol/runs.js";
+import type { WhyOut } from "../../../protocol/http/inspection.js";
+import type { RunOut } from "../../../protocol/http/runs.js";
 import { createClient, type DefinitionRef } from "../../../sdk/client.js";
 import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { actionText } from "../../../src/cli/why/advice.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
-import { suggester } from "../../../src/cli/suggestions.js";
+import { suggester } from "../../../src/cli/output/suggestions.js";
 import { waitFor } from "../harness.js";
 import { has, isWaiting, printed, useStage } from "./stage.js";
 

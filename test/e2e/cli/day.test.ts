@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
-import { readSettings } from "../../../src/cli/init.js";
+import { readSettings } from "../../../src/cli/setup/init.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
 import { program, slct as run } from "./command.js";

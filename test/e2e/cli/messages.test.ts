@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { placeOf } from "../../../src/cli/settings.js";
-import { newToken } from "../../../src/cli/token.js";
+import { newToken } from "../../../src/cli/setup/token.js";
 import { ProcessCluster } from "../harness.js";
 import { slct as run } from "./command.js";
 

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import type { RecordOut } from "../../../protocol/runs.js";
+import type { RecordOut } from "../../../protocol/http/runs.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { program } from "./command.js";

@@ -6,7 +6,7 @@
 import { execFile } from "node:child_process";
 import { afterAll, beforeAll, expect } from "vitest";
 import { newestVersion } from "../../../protocol/frozen/versions.js";
-import type { RunOut } from "../../../protocol/runs.js";
+import type { RunOut } from "../../../protocol/http/runs.js";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../harness.js";

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { object, workflow, worker, type Worker } from "../../../sdk/sdk.js";
-import type { WhyOut } from "../../../protocol/inspection.js";
+import type { WhyOut } from "../../../protocol/http/inspection.js";
 import { ProcessCluster, waitFor } from "../harness.js";
 import { slct as run } from "./command.js";
 

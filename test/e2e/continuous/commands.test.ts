@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { parseLogName } from "../../../cluster/backup/names.js";
 import { readIdentity } from "../../../cluster/disk/identity.js";
 import { inspectArchive } from "../../../cluster/snapshots/restore.js";
-import type { ClusterOut } from "../../../protocol/responses.js";
+import type { ClusterOut } from "../../../protocol/http/responses.js";
 import { flipBit } from "../../cluster/backup/site.js";
 import { slct } from "../cli/command.js";
 import { ProcessCluster, waitFor } from "../harness.js";

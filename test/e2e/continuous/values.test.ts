@@ -17,7 +17,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { unfinishedName } from "../../../cluster/disk/identity.js";
 import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.js";
 import { openObjectStore } from "../../../cluster/object-store/open.js";
-import type { ClusterOut } from "../../../protocol/responses.js";
+import type { ClusterOut } from "../../../protocol/http/responses.js";
 import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { spawnSlct, type Started } from "../cli/command.js";

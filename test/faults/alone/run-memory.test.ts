@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { StateOut } from "../../../protocol/responses.js";
-import { linesMax } from "../../../api/handlers/batch-lines.js";
-import { runPath, statePath } from "../../../protocol/paths.js";
-import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/runs.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
+import { linesMax } from "../../../api/handlers/states/batch-lines.js";
+import { runPath, statePath } from "../../../protocol/http/paths.js";
+import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/http/runs.js";
 import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 
 const megabyte = 1_000_000;

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { ValueKeyOut } from "../../../protocol/large-values.js";
-import type { ClusterOut } from "../../../protocol/responses.js";
+import type { ClusterOut } from "../../../protocol/http/responses.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { spawnSlct } from "../../e2e/cli/command.js";
 import { waitFor } from "../../e2e/harness.js";

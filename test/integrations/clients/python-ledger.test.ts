@@ -3,7 +3,7 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { projectDir } from "../../../src/cli/local/project.js";
-import { drawChannelCase } from "../../../tools/ledger/draw-channels.js";
+import { drawChannelCase } from "../../../tools/ledger/draw/channels.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
 import { Interpreter } from "../../../tools/ledger/python/interpreter.js";

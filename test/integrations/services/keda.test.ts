@@ -1,6 +1,6 @@
 /**
  * Asks a real node as KEDA's `metrics-api` scaler does, with the settings of deploy/keda.yaml. The rules of the figure:
- * test/api/backlog.test.ts.
+ * test/api/http/backlog.test.ts.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";

@@ -2,8 +2,8 @@
  * Plays fixed seeds of the ledger (tools/ledger/README.md), and the cases of the faults that it has found.
  */
 import { expect, test } from "vitest";
-import { drawChannelCase } from "../../../tools/ledger/draw-channels.js";
-import { drawCase, drawUpgradeCase } from "../../../tools/ledger/draw.js";
+import { drawChannelCase } from "../../../tools/ledger/draw/channels.js";
+import { drawCase, drawUpgradeCase } from "../../../tools/ledger/draw/draw.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { reportOf } from "../../../tools/ledger/report.js";
 import { releases } from "../../migrations/sdks.js";

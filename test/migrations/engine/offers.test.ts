@@ -8,7 +8,7 @@ import type { PutCommand } from "../../../select/command.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
 import { MapView } from "../../../select/view.js";
-import { checkInvariants, readRecords } from "../../../tools/sim/model/invariants.js";
+import { checkInvariants, readRecords } from "../../../tools/sim/model/checks/invariants.js";
 import { parseCommand } from "../../select/command.js";
 import { fromRaw } from "../../select/print.js";
 import { Session } from "../../select/session.js";

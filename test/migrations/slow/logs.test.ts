@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
-import { Replay } from "../../../cluster/replay.js";
+import { Replay } from "../../../cluster/backup/offline/replay.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { needs } from "../../needs.js";

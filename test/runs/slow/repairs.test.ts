@@ -1,7 +1,7 @@
 /** Repairs under the same ID. one-entry.test.ts has their repetitions, and the reset of an open run. */
 import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
-import { repairsMax, repairText } from "../../../runs/format/repair.js";
+import { repairsMax, repairText } from "../../../runs/format/repairs/repair.js";
 import type { Client } from "../../../sdk/client.js";
 import { object, activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.js";
 import type { RunContext, StepContext } from "../../../sdk/sdk.js";

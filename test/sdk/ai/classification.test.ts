@@ -1,11 +1,11 @@
 /**
  * Fails when a release of the AI SDK has an option that nobody has classified. Then decide whether `runAgent` honours it,
- * and add an agent to parity.test.ts, or refuse it in sdk/ai/options.ts.
+ * and add an agent to parity.test.ts, or refuse it in sdk/ai/agent/options.ts.
  */
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { beforeAll, expect, test } from "vitest";
-import { checkOptions } from "../../../sdk/ai/options.js";
+import { checkOptions } from "../../../sdk/ai/agent/options.js";
 
 const source = `
   import type { PrepareStepFunction, PrepareStepResult, StepResult, streamText, TimeoutConfiguration } from "ai";

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { ListStatesOptions, PutBody } from "../../../sdk/client.js";
-import type { FindingsOut } from "../../../protocol/inspection.js";
+import type { FindingsOut } from "../../../protocol/http/inspection.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });

@@ -23,7 +23,7 @@ class Money {
 
 registerForm(Money, { name: "money", write: (money) => money.cents, read: (cents) => new Money(cents) });
 
-declare module "../../../sdk/values/classes.js" {
+declare module "../../../sdk/values/stored/classes.js" {
   interface RegisteredClasses {
     money: Money;
   }

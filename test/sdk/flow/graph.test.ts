@@ -4,9 +4,9 @@
 import { describe, expect, test } from "vitest";
 import { activity, flow, flowStatuses, flowStatusOf, flowStatusValue, workflow, RawMessage } from "../../../sdk/sdk.js";
 import { step, stepText, withHeader, type Failure, type FlowStep, type StepInput } from "../../../sdk/sdk.js";
-import { beginningWith, levelsOf } from "../../../sdk/flow/graph.js";
-import { inputText, messageData, responseOf } from "../../../sdk/flow/message.js";
-import { readSteps } from "../../../sdk/flow/step.js";
+import { beginningWith, levelsOf } from "../../../sdk/library/flow/graph.js";
+import { inputText, messageData, responseOf } from "../../../sdk/library/flow/message.js";
+import { readSteps } from "../../../sdk/library/flow/step.js";
 
 /** `c: a b` is a step c that requires a and b; `c: a / d` one with the fallback d. */
 function steps(...texts: readonly string[]): FlowStep[] {

@@ -4,15 +4,15 @@
  * `step a`, `once a` (a step with one attempt), `recv c`, `close c`, `loop c` (receives for ever), `throw`.
  */
 import type { Operation } from "../../../runs/format/operation.js";
-import { takeTurn, type Turn } from "../../../sdk/interpreter/agenda.js";
+import { takeTurn, type Turn } from "../../../sdk/interpreter/replay/agenda.js";
 import { step, type Input } from "../../../sdk/interpreter/interpreter.js";
-import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops.js";
+import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops/loops.js";
 import { addEffect, addOpen, interrupt, mismatchOf, nameOperation, tell } from "../../../sdk/interpreter/operations.js";
 import type { OperationAnswer, Mismatch } from "../../../sdk/interpreter/operations.js";
 import type { Named, Open } from "../../../sdk/interpreter/open.js";
 import { isOver, newRun, type Origin, type Run } from "../../../sdk/interpreter/run.js";
 import { newScope, type Scope } from "../../../sdk/interpreter/scope.js";
-import { newStep } from "../../../sdk/interpreter/steps.js";
+import { newStep } from "../../../sdk/interpreter/steps/steps.js";
 import { SlctError } from "../../../sdk/values/errors.js";
 
 export type Branches = readonly (readonly string[])[];

@@ -6,7 +6,7 @@
  */
 import { expect, test } from "vitest";
 import type { JournalEntry, RunData } from "../../../runs/format/run.js";
-import type { Commit } from "../../../sdk/interpreter/commit.js";
+import type { Commit } from "../../../sdk/interpreter/commit/commit.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { checkTranscript, listTranscripts } from "../../datadriven.js";
 import { closedBy, World, type Happening } from "./world.js";

@@ -1,17 +1,17 @@
 /**
  * One run with the least of a service and a worker around it. The test decides when anything happens.
  */
-import type { Json, ResultOut } from "../../../protocol/responses.js";
+import type { Json, ResultOut } from "../../../protocol/http/responses.js";
 import { formatFor } from "../../../runs/format/format.js";
 import { labelOfBodies } from "../../../runs/format/operation.js";
-import type { CaseBody } from "../../../protocol/requests.js";
+import type { CaseBody } from "../../../protocol/http/requests.js";
 import type { RunData, RunningData } from "../../../runs/format/run.js";
-import { commitOf, type Commit } from "../../../sdk/interpreter/commit.js";
+import { commitOf, type Commit } from "../../../sdk/interpreter/commit/commit.js";
 import { takeReady } from "../../../sdk/interpreter/interpreter.js";
-import { remedyFor, type Refusal } from "../../../sdk/interpreter/refusals.js";
-import type { Request } from "../../../sdk/interpreter/request.js";
+import { remedyFor, type Refusal } from "../../../sdk/interpreter/commit/refusals.js";
+import type { Request } from "../../../sdk/interpreter/commit/request.js";
 import { outcomeOf, type Origin } from "../../../sdk/interpreter/run.js";
-import type { DueStep, StepResult } from "../../../sdk/interpreter/steps.js";
+import type { DueStep, StepResult } from "../../../sdk/interpreter/steps/steps.js";
 import { Script, type Branches } from "./script.js";
 
 const head = { id: "order/1", workflow: { name: "order", version: "1" } };

@@ -8,7 +8,7 @@
  *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · commit DATA · end DATA · closed · threw CODE [rescue]
  */
 import { test } from "vitest";
-import type { StateOut } from "../../../protocol/responses.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
 import { WorkerHistory } from "../../../sdk/session/worker-history.js";
 import { Session } from "../../../sdk/session/session.js";
 import type { Call, Effect, Event, RunEvent } from "../../../sdk/session/types.js";

@@ -3,7 +3,7 @@ import { deepStrictEqual } from "node:assert";
 import { expect, test } from "vitest";
 import { plainText } from "../../../protocol/forms.js";
 import { registerForm } from "../../../sdk/sdk.js";
-import { fromStored, passing, toStored } from "../../../sdk/values/json.js";
+import { fromStored, passing, toStored } from "../../../sdk/values/stored/json.js";
 import { Money, randomValue } from "./random-values.js";
 
 test("a name belongs to one class, and a subclass needs a form of its own", () => {

@@ -2,7 +2,7 @@
  * Plays the part of the service that calls: hands a state out, signs the call as a node does, stores what is served.
  */
 import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
-import type { StateOut } from "../../../protocol/responses.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
 import type { Handler } from "../../../sdk/sdk.js";
 import type { TestCluster } from "../../../src/testing/testing.js";
 

@@ -5,7 +5,7 @@ import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { pino } from "pino";
 import { describe, expect, test } from "vitest";
-import { traceOfRun, withoutPlaces } from "../../../runs/format/trace.js";
+import { traceOfRun, withoutPlaces } from "../../../runs/format/values/trace.js";
 import { activity, encrypted, Failure, implement, ingress, object, workflow, service } from "../../../sdk/sdk.js";
 import type { Logger, RunContext } from "../../../sdk/sdk.js";
 import { readError } from "../../../sdk/values/errors.js";

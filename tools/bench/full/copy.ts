@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { openIdentity } from "../../../cluster/disk/identity.js";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { storeName } from "../../../cluster/snapshots/install.js";
-import { isTable } from "../../../cluster/store/level-format.js";
+import { isTable } from "../../../cluster/store/level/format.js";
 import type { ClusterFile } from "../../../src/cli/local/cluster-file.js";
 import { membersOf } from "../../../src/cli/local/node-process.js";
 import { filledTerm, type Filled } from "./fill.js";

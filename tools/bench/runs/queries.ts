@@ -1,7 +1,7 @@
 /** Fills a cluster with waiting runs. How long does a query over all of them take, and how long do commits wait meanwhile? */
 import { setTimeout as pause } from "node:timers/promises";
 import { ownChannels } from "../../../protocol/names.js";
-import type { SpawnBody } from "../../../protocol/requests.js";
+import type { SpawnBody } from "../../../protocol/http/requests.js";
 import type { Client } from "../../../sdk/client.js";
 import type { Found } from "../figures.js";
 import { machineClock, openLoop, Samples } from "../load/loops.js";

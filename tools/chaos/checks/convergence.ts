@@ -1,7 +1,7 @@
 /** Checks that without load, all nodes come to the same log index and hold the same records. */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import type { NodeOut } from "../../../protocol/responses.js";
+import type { NodeOut } from "../../../protocol/http/responses.js";
 import type { ChaosCluster } from "../cluster.js";
 import type { Violation } from "../workload.js";
 

@@ -6,7 +6,7 @@
  * `clients`.
  */
 import { createServer, connect, type Server, type Socket } from "node:net";
-import { connectionProtocol } from "../../../protocol/connection.js";
+import { connectionProtocol } from "../../../protocol/http/connection.js";
 import { Pipe, type Impairment, type PipeCounts } from "./pipe.js";
 import type { Random } from "../../random.js";
 

@@ -3,8 +3,8 @@
  */
 import { streamSeed } from "../../random.js";
 import { workflowNames, type Block, type Case, type Definition, type Statement } from "../case.js";
-import { Dice } from "../dice.js";
-import { drawCase } from "../draw.js";
+import { Dice } from "../draw/dice.js";
+import { drawCase } from "../draw/draw.js";
 
 export function drawPythonCase(seed: number, draw = drawCase): Case {
   const dice = new Dice(streamSeed(seed, "ledger in Python"));

@@ -1,4 +1,4 @@
-"""Executes an offer as a Python workflow, as ../offers.ts does in TypeScript."""
+"""Executes an offer as a Python workflow, as ../program/offers.ts does in TypeScript."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 import slct
-from slct._workflows.execution import branch_for
+from slct._workflows.replay.execution import branch_for
 
 Json: TypeAlias = Any
 

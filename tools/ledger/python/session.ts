@@ -1,13 +1,13 @@
 /**
  * Joins one Python worker to a host of its own. Python runs the turns, and this file the attempts, because the bank is here.
  */
-import type { Connection } from "../../../src/host/worker/connect.js";
+import type { Connection } from "../../../src/host/worker/session/connect.js";
 import { Host } from "../../../src/host/worker/host.js";
 import type { StepContext } from "../../../sdk/sdk.js";
 import { limitMs } from "../../../sdk/values/duration.js";
 import { numbersOf, type Program, type Statement } from "../case.js";
 import type { Order, Report } from "../history.js";
-import type { Outside } from "../statements.js";
+import type { Outside } from "../program/statements.js";
 import type { Interpreter } from "./interpreter.js";
 
 export interface PythonBuild {

@@ -1,4 +1,4 @@
-"""Executes the statements of a program as a Python workflow, as ../statements.ts does in TypeScript.
+"""Executes the statements of a program as a Python workflow, as ../program/statements.ts does in TypeScript.
 
 Where TypeScript has one way, asyncio has several. The `idiom` of a statement chooses among them.
 """
@@ -39,7 +39,7 @@ class Code:
 
 @dataclass(frozen=True)
 class Frame:
-    """Where a statement is. ../statements.ts explains the fields."""
+    """Where a statement is. ../program/statements.ts explains the fields."""
 
     code: Code
     input: Json

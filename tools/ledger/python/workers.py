@@ -12,7 +12,7 @@ from statements import Code, Frame, Json, execute, given
 
 import slct
 from slct._workflows.definitions import Definitions
-from slct._workflows.executions import Executions
+from slct._workflows.replay.executions import Executions
 
 # Each workflow calls only the next one.
 NAMES = ("main", "child", "grandchild")

@@ -5,7 +5,7 @@ import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { channelNames, type Side } from "../case.js";
 import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
 import { lastOfEach, type Change, type EventOf, type Moment, type Run } from "../history.js";
-import { pathOfValue } from "../paths.js";
+import { pathOfValue } from "../program/paths.js";
 
 export const channelRules = {
   "value-twice": valueTwice,

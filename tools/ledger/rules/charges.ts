@@ -5,7 +5,7 @@ import { limitMs } from "../../../sdk/values/duration.js";
 import { isWorkflowName } from "../case.js";
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import type { EventOf, Run } from "../history.js";
-import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../paths.js";
+import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../program/paths.js";
 
 const retentionMs = 7 * 86_400_000;
 

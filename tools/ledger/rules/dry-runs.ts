@@ -4,7 +4,7 @@
 import { isWorkflowName } from "../case.js";
 import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
 import { isOpen, isSameRun } from "../history.js";
-import { isWithin, nameOf } from "../paths.js";
+import { isWithin, nameOf } from "../program/paths.js";
 
 export const dryRunRules = {
   "keys-untrue": keysUntrue,

@@ -3,7 +3,7 @@
  */
 import { before, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import { isSameRun, lastOfEach, type EventOf } from "../history.js";
-import { runOf } from "../paths.js";
+import { runOf } from "../program/paths.js";
 
 export const inputRules = {
   "signal-lost": signalLost,

@@ -4,7 +4,7 @@
 import { numbersOf, ratePeriodMs, workflowNames, type WorkflowName } from "../case.js";
 import { before, beginning, between, repeats, type Facts, type Rule } from "../facts.js";
 import { isOpen, isSameRun, type EventOf, type Moment, type Run } from "../history.js";
-import { nameOf, runOf } from "../paths.js";
+import { nameOf, runOf } from "../program/paths.js";
 
 export const limitRules = {
   "limit-exceeded": limitExceeded,

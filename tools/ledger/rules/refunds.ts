@@ -4,7 +4,7 @@
 import { numbersOf, statementsIn, type Program } from "../case.js";
 import { before, between, repeats, type Facts, type Rule } from "../facts.js";
 import { isOpen, isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
-import { isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../paths.js";
+import { isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../program/paths.js";
 
 export const refundRules = {
   "refund-foreign": refundForeign,

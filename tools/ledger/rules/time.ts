@@ -5,7 +5,7 @@ import { limitMs } from "../../../sdk/values/duration.js";
 import { isWorkflowName, statementsIn, workflowNames } from "../case.js";
 import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
 import { isSameRun, lastOfEach, type EventOf } from "../history.js";
-import { isWithin, runOf } from "../paths.js";
+import { isWithin, runOf } from "../program/paths.js";
 
 export const timeRules = {
   "clock-jumps": clockJumps,

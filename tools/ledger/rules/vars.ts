@@ -4,8 +4,8 @@
 import { numbersOf, statementsIn, type Program } from "../case.js";
 import { beginning, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import type { EventOf } from "../history.js";
-import { nameOf, numberOf, pathOfReceipt } from "../paths.js";
-import { amountOf, type Tally } from "../tally.js";
+import { nameOf, numberOf, pathOfReceipt } from "../program/paths.js";
+import { amountOf, type Tally } from "../program/tally.js";
 
 export const varRules = { "tally-untrue": tallyUntrue } satisfies Record<string, Rule>;
 

@@ -6,7 +6,7 @@ import type { Bug } from "./bug.js";
 const bugsOnDisk: readonly Omit<Bug, "store">[] = [
   {
     name: "keys-as-text",
-    file: "cluster/store/level.ts",
+    file: "cluster/store/level/level.ts",
     find: "new Level(dir, { keyEncoding, ",
     replace: 'new Level(dir, { keyEncoding: "utf8", ',
     why: "LevelDB ignores the end of some long keys",
@@ -20,7 +20,7 @@ const bugsOnDisk: readonly Omit<Bug, "store">[] = [
   },
   {
     name: "values-removed-too-soon",
-    file: "cluster/store/value-files.ts",
+    file: "cluster/store/value-files/value-files.ts",
     find: "if (blockers.size > 0) continue;",
     replace: "if (blockers.size > 1e9) continue;",
     why: "a value file is removed while a view still reads it",

@@ -10,8 +10,8 @@ import type { Deadline } from "../../../select/timers/timer.js";
 import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.js";
 import type { Pool, Ticket } from "../../../select/limits/types.js";
 import type { View } from "../../../select/view.js";
-import type { Records } from "../model/invariants.js";
-import { isPackedState, lapsedStarts, partsOf } from "../model/packed.js";
+import type { Records } from "../model/checks/invariants.js";
+import { isPackedState, lapsedStarts, partsOf } from "../model/checks/packed.js";
 import type { Writes } from "../cluster/store.js";
 
 export class SortedRecords implements View, Records {

@@ -11,7 +11,7 @@ import type { EngineResponse, Applied } from "../../../select/outcome.js";
 import type { Ref } from "../../../select/types.js";
 import { runClaim, runHold } from "./claims.js";
 import { closeAtEnds, isOver, resumeDue } from "./ends.js";
-import type { Records } from "./invariants.js";
+import type { Records } from "./checks/invariants.js";
 import { settleTakes } from "./takes.js";
 import { grant, isPending, oldestPending, type GrantSeen } from "./grants.js";
 import { expire, objectToVerb, runVerb, type StateCommand } from "./leases.js";

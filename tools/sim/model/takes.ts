@@ -7,7 +7,7 @@ import { poolId } from "../../../select/limits/types.js";
 import type { Effect } from "../../../select/outcome.js";
 import type { Need, Select } from "../../../select/types.js";
 import { closeFor } from "./ends.js";
-import type { Records } from "./invariants.js";
+import type { Records } from "./checks/invariants.js";
 import { demand } from "./model-error.js";
 import { boundOf, hasRoom, isSamePool, isStopped, placesOf, releaseLost } from "./places.js";
 import type { ModelState, Taking } from "./records.js";

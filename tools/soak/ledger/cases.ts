@@ -3,8 +3,8 @@
  * somebody acts. A dry run and its repair then meet the same runs, as they do in virtual time.
  */
 import type { Block, Case, Definition, Effect, Statement } from "../../ledger/case.js";
-import { drawCase } from "../../ledger/draw.js";
-import { familyOf } from "../../ledger/paths.js";
+import { drawCase } from "../../ledger/draw/draw.js";
+import { familyOf } from "../../ledger/program/paths.js";
 
 const keyPrefix = "case-";
 const signal = { kind: "signal", time: "1 day" } as const;

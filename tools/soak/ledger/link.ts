@@ -4,7 +4,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { Failure } from "../../../sdk/sdk.js";
 import type { Order, Report } from "../../ledger/history.js";
-import type { Outside } from "../../ledger/statements.js";
+import type { Outside } from "../../ledger/program/statements.js";
 
 export interface Call {
   readonly is: "call";

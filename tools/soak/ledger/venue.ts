@@ -9,7 +9,7 @@ import { approve, tell } from "../../ledger/customers.js";
 import { History, isOpen, type Output, type Run, type WorkerInfo } from "../../ledger/history.js";
 import { Observer, withPaths } from "../../ledger/observer.js";
 import type { Outcome, Venue } from "../../ledger/stage.js";
-import type { Input } from "../../ledger/statements.js";
+import type { Input } from "../../ledger/program/statements.js";
 import { seedOf } from "./cases.js";
 import { ledgerDefinitions, nowhere } from "./workflows.js";
 

@@ -4,7 +4,7 @@
 import { activity, channel, Failure, implement, typed, workflow, type Workflow } from "../../../sdk/sdk.js";
 import { numbersOf, workflowNames, type WorkflowName } from "../../ledger/case.js";
 import type { Order, Output } from "../../ledger/history.js";
-import { execute, type Code, type Input, type Outside } from "../../ledger/statements.js";
+import { execute, type Code, type Input, type Outside } from "../../ledger/program/statements.js";
 import { caseOf, seedOf } from "./cases.js";
 
 /** Only the death of a worker leads to a further attempt. */

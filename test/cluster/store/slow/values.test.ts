@@ -15,7 +15,7 @@ import {
 } from "../../../../cluster/store/record.js";
 import { LevelStore } from "../../../../cluster/store/level-store.js";
 import type { StorageError } from "../../../../cluster/disk/storage-error.js";
-import { frameBytes, frameHead } from "../../../../cluster/store/value-reader.js";
+import { frameBytes, frameHead } from "../../../../cluster/store/value-files/reader.js";
 import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
 import { Random } from "../../../../tools/random.js";
 

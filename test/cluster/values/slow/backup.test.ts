@@ -6,7 +6,7 @@ import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { isCertain, readContents } from "../../../../cluster/backup-contents.js";
+import { isCertain, readContents } from "../../../../cluster/backup/offline/contents.js";
 import { BackupFolder } from "../../../../cluster/backup/folder.js";
 import type { BackupKey } from "../../../../cluster/backup/seal.js";
 import { parsePeerKeys } from "../../../../cluster/peers/keys.js";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { readErrorOf, storageErrorOf } from "../../../../cluster/disk/storage-error.js";
 import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { valueFileName, ValueReader } from "../../../../cluster/store/value-reader.js";
+import { valueFileName, ValueReader } from "../../../../cluster/store/value-files/reader.js";
 import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
 import { needs } from "../../../needs.js";
 

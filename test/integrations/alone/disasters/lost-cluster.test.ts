@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import type { ClusterOut } from "../../../../protocol/responses.js";
+import type { ClusterOut } from "../../../../protocol/http/responses.js";
 import { createClient } from "../../../../sdk/client.js";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
 import { needs } from "../../../needs.js";

@@ -9,7 +9,7 @@ import { versionIn } from "../../../../migrations/version.js";
 import { newestVersion, oldestVersion } from "../../../../protocol/frozen/versions.js";
 import { openCluster } from "../../../../src/cli/local/cluster-file.js";
 import { freePorts } from "../../../../src/cli/local/free-ports.js";
-import { parseConfig } from "../../../../src/node/config.js";
+import { parseConfig } from "../../../../src/node/config/config.js";
 import { cleanUp, onCleanUp } from "../../../cluster/cleanup.js";
 import { openMember, type LocalNode } from "../../../cluster/local-member.js";
 import { Network } from "../../../cluster/network.js";

@@ -3,7 +3,7 @@
  * next to 16 others.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Timers } from "../../../../cluster/requests/timers.js";
+import { Timers } from "../../../../cluster/requests/deadlines/timers.js";
 import { VersionedMachine } from "../../../../migrations/machine.js";
 import { frozenVersion } from "../../../../migrations/version.js";
 import { newestVersion } from "../../../../protocol/frozen/versions.js";

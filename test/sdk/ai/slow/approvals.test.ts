@@ -4,7 +4,7 @@ import { MockLanguageModelV4 } from "ai/test";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
-import { withoutCode } from "../../../../sdk/ai/progress.js";
+import { withoutCode } from "../../../../sdk/ai/chat/progress.js";
 import type { Client } from "../../../../sdk/client.js";
 import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";

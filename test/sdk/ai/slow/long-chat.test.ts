@@ -1,7 +1,7 @@
 /** What a long chat and a long prompt cost. The tests print the figures of docs/internals/benchmarks.md. */
 import type { ModelMessage } from "ai";
 import { expect, onTestFinished, test } from "vitest";
-import type { PatchBody } from "../../../../protocol/requests.js";
+import type { PatchBody } from "../../../../protocol/http/requests.js";
 import { runAgent } from "../../../../sdk/ai.js";
 import { typed, workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";

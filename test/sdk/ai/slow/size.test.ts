@@ -3,7 +3,7 @@ import { tool, type Tool, type UIMessageChunk } from "ai";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { activityTool, runAgent } from "../../../../sdk/ai.js";
-import { pieceType } from "../../../../sdk/ai/names.js";
+import { pieceType } from "../../../../sdk/ai/agent/names.js";
 import { activity, implement } from "../../../../sdk/sdk.js";
 import { messageOf, partsOf, started } from "../fixture.js";
 import { call, say, scripted, toldTo, type Part } from "../script.js";

@@ -5,8 +5,8 @@ import type { AddressInfo, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Drain } from "../../../../api/http/drain.js";
 import { createClient, type ClientOptions } from "../../../../sdk/client.js";
-import { moveClient } from "../../../../sdk/client/target.js";
-import { Transport } from "../../../../sdk/client/transport.js";
+import { moveClient } from "../../../../sdk/client/http/target.js";
+import { Transport } from "../../../../sdk/client/http/transport.js";
 import { until, watchedServer } from "../../../api/connection-fixture.js";
 
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);

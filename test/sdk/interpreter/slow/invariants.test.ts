@@ -1,8 +1,8 @@
 /** Random code with lost, late and repeated results, refused commits and workers that die: I1–I6 of the README. */
 import { expect, test } from "vitest";
-import type { Json, ResultOut } from "../../../../protocol/responses.js";
+import type { Json, ResultOut } from "../../../../protocol/http/responses.js";
 import type { JournalEntry } from "../../../../runs/format/run.js";
-import { hasChanges } from "../../../../sdk/interpreter/commit.js";
+import { hasChanges } from "../../../../sdk/interpreter/commit/commit.js";
 import { Random } from "../../../../runs/format/random.js";
 import { isOver, type Run } from "../../../../sdk/interpreter/run.js";
 import { Failure } from "../../../../sdk/values/errors.js";

@@ -5,7 +5,7 @@
 import { expect, test } from "vitest";
 import { activity, implement, workflow, type Limits } from "../../../../sdk/sdk.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
-import { readRecords } from "../../../../tools/sim/model/invariants.js";
+import { readRecords } from "../../../../tools/sim/model/checks/invariants.js";
 import { chanceOf } from "../../../../src/testing/plan.js";
 import { createTestCluster, type TestWorker } from "../../../../src/testing/testing.js";
 

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { seedsFrom } from "../../../seeds.js";
 import { deliveryChunks, putResponseOut } from "../../../../api/wire/responses.js";
-import type { StateOut } from "../../../../protocol/responses.js";
+import type { StateOut } from "../../../../protocol/http/responses.js";
 import { WorkerHistory } from "../../../../sdk/session/worker-history.js";
 import { Session } from "../../../../sdk/session/session.js";
 import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../../sdk/session/types.js";

@@ -1,8 +1,8 @@
 /** A worker keeps only the newest results of a run in memory, and nothing else notices that. */
 import { expect, test } from "vitest";
-import { Journal } from "../../../../sdk/interpreter/journal.js";
+import { Journal } from "../../../../sdk/interpreter/replay/journal.js";
 import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { heldLengthMax, shelvedIn } from "../../../../sdk/values/shelf.js";
+import { heldLengthMax, shelvedIn } from "../../../../sdk/values/stored/shelf.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ largeValues: true });

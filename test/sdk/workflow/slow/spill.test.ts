@@ -1,8 +1,8 @@
 /** A large input or carry is stored once, and a carry that changes is stored as its changes. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Json } from "../../../../protocol/responses.js";
-import { changed, changesOf } from "../../../../runs/format/spill.js";
+import type { Json } from "../../../../protocol/http/responses.js";
+import { changed, changesOf } from "../../../../runs/format/values/spill.js";
 import { encrypted } from "../../../../sdk/client.js";
 import { Failure, replay, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";

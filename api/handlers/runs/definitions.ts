@@ -1,0 +1,113 @@
+/**
+ * `/definition` and `/limit`: the routes of docs/api/runs.md. runs/requests/ does the work.
+ */
+import { definitionId, definitionsIn, type DefinitionOut } from "../../../protocol/definitions.js";
+import { SlctError } from "../../../protocol/errors.js";
+import { ruleId } from "../../../protocol/frozen/limits.js";
+import { splitId } from "../../../protocol/frozen/names.js";
+import { isNamespace, isWorkflowName } from "../../../protocol/names.js";
+import {
+  declare,
+  declareAll,
+  endStops,
+  listDefinitions,
+  removeDefinition,
+} from "../../../runs/requests/limits/definitions.js";
+import { checkRead } from "../../access/rights.js";
+import { json, neededBodyOf, type Exchange, type Reply } from "../../exchange.js";
+import { definitionOf, nameOf } from "../../wire/definitions.js";
+import { filterOf, flagOf } from "../../wire/query.js";
+import { withUse } from "./limit-use.js";
+import type { RunHandler } from "./runs.js";
+import { limitOut, listRules, setLimit } from "../../../runs/requests/limits/limits.js";
+import { listTakeLimits, setTakeLimit } from "../../../runs/requests/limits/take-limits.js";
+import { textOf } from "../../wire/runs.js";
+import { refuse } from "../../wire/values.js";
+
+export const getDefinitions: RunHandler = async (exchange, service) => {
+  const state = await service.getState(definitionId(typeIn(exchange)));
+  return respond(exchange, definitionsIn(state?.Data));
+};
+
+export const putDefinition: RunHandler = async (exchange, service) => {
+  const type = changedType(exchange);
+  const definition = definitionOf(splitId(type).id, await neededBodyOf(exchange, "DefinitionBody"));
+  return respond(exchange, await declare(service, type, [definition]));
+};
+
+export const deleteDefinition: RunHandler = async (exchange, service) => {
+  const { query } = exchange;
+  const name = nameOf(filterOf(query, "version"), filterOf(query, "activity"));
+  return respond(exchange, await removeDefinition(service, changedType(exchange), name));
+};
+
+export const getAllDefinitions: RunHandler = async (exchange, service) => {
+  const Definitions = await listDefinitions(service, spaceOf(exchange));
+  return json(200, { Definitions }, exchange.api.node.appliedIndex);
+};
+
+export const putAllDefinitions: RunHandler = async (exchange, service) => {
+  const body = await neededBodyOf(exchange, "DefinitionsBody");
+  const own = body.Definitions.map((one) => definitionOf(checkedType(one.Type), one));
+  const Definitions = await declareAll(service, spaceOf(exchange), own, textOf(body.Worker, "Worker"));
+  return json(200, { Definitions }, exchange.api.node.appliedIndex);
+};
+
+export const getLimits: RunHandler = async (exchange, service) => {
+  const space = spaceOf(exchange);
+  const ofTakes = flagOf(exchange.query, "takes") ? await listTakeLimits(service, space) : [];
+  const all = [
+    ...(await listRules(service, space)).map((rule) => [space + ruleId(rule), limitOut(rule)] as const),
+    ...ofTakes.map((limit) => [space + limit.Name, limit] as const),
+  ];
+  const Limits = flagOf(exchange.query, "use")
+    ? await withUse(exchange.api.node, space, all)
+    : all.map(([, limit]) => limit);
+  return json(200, { Limits }, exchange.api.node.appliedIndex);
+};
+
+export const changeLimit: RunHandler = async (exchange, service) => {
+  const space = spaceOf(exchange);
+  const { Name: name, Concurrency, Rate, Key, Keyed, EndHold } = await neededBodyOf(exchange, "SetLimitBody");
+  const valueOf = (given: typeof Rate) => (given === "declared" ? null : (given ?? undefined));
+  const values = { concurrency: valueOf(Concurrency), rate: valueOf(Rate) };
+  const change = { space, values, key: Key ?? undefined, isKeyed: Keyed ?? undefined, endsHold: EndHold };
+  const rules = await listRules(service, space);
+  const ofTakes = rules.some((rule) => rule.name === name) ? undefined : await setTakeLimit(service, name, change);
+  const Limits = ofTakes ? [ofTakes] : await setLimit(service, rules, name, change);
+  if (!ofTakes) await endStops(service, space);
+  return json(200, { Limits }, exchange.api.node.appliedIndex);
+};
+
+/** The namespace in the query with its colon, or nothing. */
+function spaceOf({ query }: Exchange): string {
+  const name = filterOf(query, "namespace");
+  if (name !== undefined && !isNamespace(name))
+    refuse("A namespace has 1 to 40 letters, digits, dots, dashes or underscores.");
+  return name === undefined ? "" : `${name}:`;
+}
+
+/**
+ * Checks the right to change the definitions here, because a request that would change nothing needs that right too.
+ */
+function changedType(exchange: Exchange): string {
+  const type = typeIn(exchange);
+  if (exchange.caller) checkRead(exchange.caller, true, definitionId(type));
+  return type;
+}
+
+function typeIn({ params }: Exchange): string {
+  const type = params["type"] ?? "";
+  checkedType(splitId(type).id);
+  return type;
+}
+
+function checkedType(name: string): string {
+  if (isWorkflowName(name)) return name;
+  throw new SlctError("bad_id", "The name of a workflow or a queue has letters, digits, dots, dashes and underscores.");
+}
+
+function respond(exchange: Exchange, list: readonly DefinitionOut[]): Reply {
+  const Definitions = list.map((one) => ({ ...one, Type: typeIn(exchange) }));
+  return json(200, { Definitions }, exchange.api.node.appliedIndex);
+}

@@ -1,0 +1,23 @@
+/**
+ * The check before a close, if its channel is the promise of a run. runs/requests/repairs/promises.ts decides.
+ */
+import { SlctError } from "../../../protocol/errors.js";
+import { isPromiseOf, ownerOf, repairsChannel } from "../../../protocol/names.js";
+import { checkPromise } from "../../../runs/requests/repairs/promises.js";
+import { chanOf, local, type Exchange } from "../../exchange.js";
+import { withStateApi } from "../../runs/state-api.js";
+
+/** @throws SlctError `closed` if a repair has replaced the promise */
+export async function refuseReplacedPromise(exchange: Exchange): Promise<void> {
+  const chan = chanOf(exchange);
+  const id = ownerOf(chan);
+  if (id === undefined || !isPromiseOf(id, chan)) return;
+  try {
+    // Few runs have been repaired, so most promises cost only this read of the node's own store.
+    const { record } = await exchange.api.node.chan(repairsChannel(id), local);
+    if (record) await withStateApi(exchange, (_, service) => checkPromise(service, id, chan).then(() => undefined));
+  } catch (error) {
+    // A token may cover the promise, and not its run.
+    if (!(error instanceof SlctError && error.code === "forbidden")) throw error;
+  }
+}

@@ -1,0 +1,288 @@
+/**
+ * Parses a request body as strict JSON within the limits. JSON of users (`Data`, `Value`, `Vars`, `Details`) is
+ * checked, but kept as text. Names of fields: api/wire/fields.ts.
+ *
+ * The reader makes one pass over the bytes. Objects have no prototype, so `__proto__` is a normal key.
+ * docs/decisions/005-json-text.md says why JSON.parse does not suffice. The grammar is that of RFC 8259.
+ */
+import { isUtf8 } from "node:buffer";
+import { SlctError } from "../../../protocol/errors.js";
+import type { Raw } from "../../../select/types.js";
+import {
+  byteAt,
+  checkDepth,
+  checkFields,
+  countOwn,
+  countValue,
+  endsAfterItem,
+  fail,
+  keyAt,
+  readKey,
+  readString,
+  skipKey,
+  skipNumber,
+  skipSpace,
+  skipString,
+  skipWord,
+  type Scan,
+} from "./tokens.js";
+import { judgeNames, type Field, type Fields } from "../fields.js";
+import type { ApiLimits } from "../../rules.js";
+
+export type JsonLimits = Pick<ApiLimits, "jsonDepthMax" | "jsonValuesMax">;
+
+/**
+ * A value of a body. Fields with JSON of users hold {@link Raw} text, and so do objects where the schema allows no
+ * object.
+ */
+export type Envelope =
+  null | boolean | number | string | Raw | readonly Envelope[] | { readonly [key: string]: Envelope };
+
+export interface Parsed {
+  /** The value has only known fields, by their right names. */
+  readonly value: Envelope;
+  /** The names that are not fields. */
+  readonly ignored: ReadonlySet<string>;
+}
+
+/**
+ * @param bytes the whole body; the result may share its memory
+ * @throws SlctError `bad_json`, `unsafe_number`, `too_deep`, `too_many`, and those of {@link judgeNames}
+ */
+export function parseBody(bytes: Buffer, limits: JsonLimits, fields: Fields): Parsed {
+  if (!isUtf8(bytes)) throw new SlctError("bad_json", "The body is not valid UTF-8.");
+  const scan = newScan(bytes, limits);
+  skipSpace(scan);
+  const value = readValue(scan, 0, fields);
+  skipSpace(scan);
+  if (scan.at < bytes.length) fail(scan, "unexpected text after the value");
+  return { value, ignored: scan.ignored };
+}
+
+/**
+ * Checks JSON text by the same rules and removes white space outside strings, as for text that is kept from a body.
+ *
+ * @throws SlctError as {@link parseBody}
+ */
+export function compactJson(bytes: Buffer, limits: JsonLimits): Raw {
+  if (!isUtf8(bytes)) throw new SlctError("bad_json", "The text is not valid UTF-8.");
+  const scan = newScan(bytes, limits);
+  skipSpace(scan);
+  const value = readOpaque(scan, 0);
+  skipSpace(scan);
+  if (scan.at < bytes.length) fail(scan, "unexpected text after the value");
+  return value;
+}
+
+/**
+ * A body may have {@link JsonLimits.jsonValuesMax} more values for each so many bytes. Usual JSON of any size has
+ * fewer.
+ */
+const bytesOfValues = 256 * 1024;
+
+function newScan(bytes: Buffer, { jsonDepthMax, jsonValuesMax }: JsonLimits): Scan {
+  return {
+    bytes,
+    depthMax: jsonDepthMax,
+    valuesMax: jsonValuesMax * (1 + Math.floor(bytes.length / bytesOfValues)),
+    fieldsMax: jsonValuesMax,
+    ownMax: jsonValuesMax,
+    // Editors and libraries of Windows write a byte order mark. RFC 8259 allows to ignore it.
+    at: bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0,
+    values: 0,
+    own: 0,
+    escaped: false,
+    gaps: [],
+    positions: [],
+    ignored: new Set(),
+  };
+}
+
+// ------------------------------------------------------------------------------------------------------- envelope
+
+/** Objects without inherited properties. Unlike those of `Object.create(null)`, V8 builds and reads them quickly. */
+const Bare = function () {} as unknown as new () => Record<string, Envelope>;
+Bare.prototype = Object.create(null) as object;
+
+function readValue(scan: Scan, depth: number, inside: Field["inside"]): Envelope {
+  const first = byteAt(scan);
+  if (inside === "opaque" || (typeof inside === "string" && first === 0x7b)) return readOpaque(scan, depth);
+  countValue(scan);
+  countOwn(scan);
+  switch (first) {
+    case 0x7b:
+      return readObject(scan, depth + 1, inside as Fields);
+    case 0x5b:
+      return readArray(scan, depth + 1, inside === "opaques" ? "opaque" : inside);
+    case 0x22:
+      return readString(scan);
+    case 0x74:
+      skipWord(scan, "true");
+      return true;
+    case 0x66:
+      skipWord(scan, "false");
+      return false;
+    case 0x6e:
+      skipWord(scan, "null");
+      return null;
+    default: {
+      const start = scan.at;
+      skipNumber(scan, first);
+      return scan.at === start + 1 ? first - 0x30 : Number(scan.bytes.toString("latin1", start, scan.at));
+    }
+  }
+}
+
+function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
+  checkDepth(scan, depth);
+  const object = new Bare();
+  let others: Set<string> | undefined;
+  scan.at += 1;
+  skipSpace(scan);
+  if (byteAt(scan) === 0x7d) {
+    scan.at += 1;
+    return object;
+  }
+  do {
+    const key = readKey(scan);
+    const field = fields.exact.get(key) ?? fields.anyCase.get(key.toLowerCase());
+    if (field !== undefined) {
+      if (field.name in object) fail(scan, `duplicate key ${JSON.stringify(key)}`);
+      object[field.name] = readValue(scan, depth, field.inside);
+    } else {
+      others ??= new Set();
+      if (others.has(key)) fail(scan, `duplicate key ${JSON.stringify(key)}`);
+      others.add(key);
+      skipValue(scan, depth);
+    }
+  } while (!endsAfterItem(scan, 0x7d));
+  if (others !== undefined) {
+    const { positions, ignored } = scan;
+    for (const name of judgeNames({ fields, positions, given: object, others })) ignored.add(name);
+  }
+  return object;
+}
+
+function readArray(scan: Scan, depth: number, inside: Field["inside"]): Envelope {
+  checkDepth(scan, depth);
+  const items: Envelope[] = [];
+  scan.at += 1;
+  skipSpace(scan);
+  if (byteAt(scan) === 0x5d) {
+    scan.at += 1;
+    return items;
+  }
+  scan.positions.push(0);
+  do {
+    scan.positions[scan.positions.length - 1] = items.length;
+    items.push(readValue(scan, depth, inside));
+  } while (!endsAfterItem(scan, 0x5d));
+  scan.positions.pop();
+  return items;
+}
+
+// --------------------------------------------------------------------------------------------------------- opaque
+
+function readOpaque(scan: Scan, depth: number): Raw {
+  scan.gaps = [];
+  const start = scan.at;
+  skipValue(scan, depth);
+  return scan.gaps.length === 0 ? scan.bytes.subarray(start, scan.at) : withoutGaps(scan, start);
+}
+
+function skipValue(scan: Scan, depth: number): void {
+  countValue(scan);
+  const first = byteAt(scan);
+  switch (first) {
+    case 0x7b:
+      return skipObject(scan, depth + 1);
+    case 0x5b:
+      return skipArray(scan, depth + 1);
+    case 0x22:
+      return skipString(scan);
+    case 0x74:
+      return skipWord(scan, "true");
+    case 0x66:
+      return skipWord(scan, "false");
+    case 0x6e:
+      return skipWord(scan, "null");
+    default:
+      return skipNumber(scan, first);
+  }
+}
+
+/** The hashes and places of the first keys of each open object, in one row for each depth. */
+const keysPerRow = 32;
+const keyHashes: number[] = [];
+const keyStarts: number[] = [];
+
+/** Keys with different hashes differ, unless one has an escape sequence. So most objects need no strings to find a duplicate. */
+function skipObject(scan: Scan, depth: number): void {
+  checkDepth(scan, depth);
+  scan.at += 1;
+  skipSpace(scan);
+  if (byteAt(scan) === 0x7d) {
+    scan.at += 1;
+    return;
+  }
+  const row = depth * keysPerRow;
+  while (keyHashes.length < row + keysPerRow) {
+    keyHashes.push(0);
+    keyStarts.push(0);
+  }
+  for (let count = 0; ; count += 1) {
+    const start = scan.at;
+    const hash = skipKey(scan);
+    let isUnique = !scan.escaped && count < keysPerRow;
+    for (let at = row; isUnique && at < row + count; at += 1) isUnique = keyHashes[at] !== hash;
+    if (!isUnique) {
+      const earlier = keyStarts.slice(row, row + count).map((at) => keyAt(scan, at));
+      return skipFields(scan, depth, new Set(earlier), keyAt(scan, start));
+    }
+    keyHashes[row + count] = hash;
+    keyStarts[row + count] = start;
+    checkFields(scan, count + 1);
+    skipValue(scan, depth);
+    if (endsAfterItem(scan, 0x7d)) return;
+  }
+}
+
+/** The rest of an object whose keys are compared as strings. The scan stands at the value of `next`. */
+function skipFields(scan: Scan, depth: number, keys: Set<string>, next: string): void {
+  for (let key = next; ; key = readKey(scan)) {
+    if (keys.has(key)) fail(scan, `duplicate key ${JSON.stringify(key)}`);
+    keys.add(key);
+    checkFields(scan, keys.size);
+    skipValue(scan, depth);
+    if (endsAfterItem(scan, 0x7d)) return;
+  }
+}
+
+function skipArray(scan: Scan, depth: number): void {
+  checkDepth(scan, depth);
+  scan.at += 1;
+  skipSpace(scan);
+  if (byteAt(scan) === 0x5d) {
+    scan.at += 1;
+    return;
+  }
+  for (;;) {
+    skipValue(scan, depth);
+    if (endsAfterItem(scan, 0x5d)) return;
+  }
+}
+
+/** Copies short pieces byte by byte: calling `copy` costs as much as about sixty bytes. */
+function withoutGaps(scan: Scan, start: number): Raw {
+  const { bytes, gaps } = scan;
+  const out = Buffer.allocUnsafe(scan.at - start);
+  let length = 0;
+  let from = start;
+  for (let i = 0; i <= gaps.length; i += 2) {
+    const to = gaps[i] ?? scan.at;
+    if (to - from > 64) length += bytes.copy(out, length, from, to);
+    else for (; from < to; from += 1) out[length++] = bytes[from] as number;
+    from = gaps[i + 1] ?? to;
+  }
+  return out.subarray(0, length);
+}

@@ -1,0 +1,69 @@
+/**
+ * Applies entries to a store that no node runs on, and saves the result as a backup. A rescue takes the entries from
+ * the log of a stopped node, and a restore from a continuous backup.
+ */
+import { createWriteStream } from "node:fs";
+import { pipeline } from "node:stream/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Entry } from "../../../raft/types.js";
+import { VersionedMachine } from "../../../migrations/machine.js";
+import { Applier } from "../../applier.js";
+import { logTimeOf } from "../../assemble.js";
+import type { Point, Records } from "../download.js";
+import type { StateMark } from "../../links.js";
+import { writeArchive } from "../../snapshots/archive.js";
+import { snapshotHeader } from "../../snapshots/snapshots.js";
+import type { LevelStore } from "../../store/level-store.js";
+import { loadIndexes } from "../../store/load-indexes.js";
+
+/** After so many entries the store gets a turn to write its changes. */
+const turnEntries = 256;
+
+export class Replay implements Records {
+  readonly #store: LevelStore;
+  readonly #applier: Applier;
+
+  static async open(store: LevelStore): Promise<Replay> {
+    const machine = new VersionedMachine(store);
+    await loadIndexes(store, machine);
+    return new Replay(store, new Applier({ store, machine, nowMs: logTimeOf(store) }));
+  }
+
+  private constructor(store: LevelStore, applier: Applier) {
+    this.#store = store;
+    this.#applier = applier;
+  }
+
+  get point(): Point {
+    return { index: this.#store.appliedIndex, timeMs: this.#applier.nowMs };
+  }
+
+  stateHash(): Promise<StateMark> {
+    return this.#store.stateHash();
+  }
+
+  /** @param entries the next ones of the log */
+  async apply(entries: readonly Entry[]): Promise<void> {
+    for (const entry of entries) {
+      this.#applier.apply(entry);
+      if (this.#store.congested) await this.#store.flush();
+      else if (entry.index % turnEntries === 0) await nextTurn();
+    }
+  }
+}
+
+export async function saveArchive(
+  store: LevelStore,
+  file: string,
+  cluster: Parameters<typeof snapshotHeader>[1],
+): Promise<void> {
+  const view = await store.readView();
+  try {
+    await pipeline(
+      writeArchive(view, snapshotHeader(view, cluster)),
+      createWriteStream(file, { mode: 0o600, flush: true }),
+    );
+  } finally {
+    await view.close();
+  }
+}

@@ -1,0 +1,1 @@
+"""The clients, and their calls without I/O."""

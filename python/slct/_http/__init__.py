@@ -1,0 +1,1 @@
+"""Requests to the nodes: settings, failover and the transport."""

@@ -1,0 +1,1 @@
+"""Python values as JSON with forms, and the codecs that encode them."""

@@ -1,0 +1,1 @@
+"""The worker, and what its workflows and activities share."""

@@ -1,0 +1,1 @@
+"""What `slct.openai` changes in the OpenAI Agents SDK."""

@@ -1,0 +1,1 @@
+"""Finds the workflow code that a replay could not repeat."""

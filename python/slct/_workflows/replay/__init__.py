@@ -1,0 +1,1 @@
+"""Executes workflow code in turns, on an event loop without I/O."""

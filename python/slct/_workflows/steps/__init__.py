@@ -1,0 +1,1 @@
+"""Steps: their definitions, their arguments and their attempts."""

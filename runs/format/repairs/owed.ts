@@ -1,0 +1,115 @@
+/**
+ * Failed compensations, which stored data calls `owed`. A retry of a run with a failed compensation finishes that
+ * compensation, and does nothing else.
+ *
+ * This file decides what that retry changes in the journal. sdk/interpreter/interruption/compensation.ts says how a worker continues
+ * from there.
+ */
+import { mayOweUnmarked, unmarkedFailures } from "../../../migrations/runs/compensations.js";
+import { errorOf, readAs, closedChannelOf, sharedLength } from "../format.js";
+import { parseLabel } from "../operation.js";
+import type { Rollback } from "./rollback.js";
+import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "../run.js";
+import type { RunningData, WrittenError } from "../run.js";
+
+/** The entry for a compensation that has failed. */
+export type OwedMark = JournalEntry & {
+  readonly did: WrittenError;
+  /** The operations in which the compensation had failed, or for which it still waited. */
+  readonly causes: readonly string[];
+  /** How many operations each scope around the compensation had made, by the path of the scope. */
+  readonly counts: { readonly [path: string]: number };
+  /** A retry has removed the failure. */
+  readonly again?: true;
+};
+
+/** In the error message of a run, this text stands before the error of each failed compensation. */
+export const compensatingText = "; undoing it: ";
+
+export function owedMark(slot: number): string {
+  return `${marks.undo}.${slot}`;
+}
+
+export function isOwedMark(entry: JournalEntry): entry is OwedMark {
+  return entry.op.startsWith(`${marks.undo}.`);
+}
+
+export function owedAt({ did: error }: OwedMark): Owed {
+  return { error };
+}
+
+/**
+ * The first failed compensation of an ended run. If its worker wrote no marks, this finds a failure only in a journal
+ * that is part of `Data`.
+ */
+export function owedBy(done: DoneData): Owed | undefined {
+  if (!mayOweUnmarked(done)) return done.owed || undefined;
+  const [entry] = unmarkedFailures(runOf(done)?.journal ?? [], done) ?? [];
+  return entry && { error: errorOf(entry) as WrittenError, op: entry.op, is: entry.is };
+}
+
+/** The run that a retry continues, if the end has kept it. A run in `ran` can only finish its compensations. */
+export function retriedRun(done: DoneData): DoneData["run"] {
+  const mayOwe = done.owed ? !done.owed.isFinal : mayOweUnmarked(done);
+  return mayOwe ? runOf(done) : done.run;
+}
+
+/**
+ * Plans the retry of a failed compensation. The journal stays as it is until a worker applies {@link reopened}.
+ * @param data the run with its whole journal
+ * @returns undefined if the run has no failed compensation
+ */
+export function planCompensation(data: RunningData, done: DoneData): Rollback | undefined {
+  const { journal, loops = {} } = data;
+  const unmarked = mayOweUnmarked(done) ? unmarkedFailures(journal, done) : undefined;
+  if (!done.owed && !unmarked) return undefined;
+  const removed = unmarked ?? reopened(data).removed;
+  const awaited = removed.flatMap((entry) => closedChannelOf(entry) ?? []);
+  return { journal, loops, at: journal.length, removed, awaited, calls: [], unkept: [] };
+}
+
+/**
+ * A wait can fail a compensation without an error of its own, as the timer of a scope does. This gives such waits, and
+ * the steps that they have aborted. A cause after the mark was still open at the failure, so it is none of them.
+ */
+function failedWaitsOf(mark: OwedMark, journal: readonly JournalEntry[]): JournalEntry[] {
+  const before = journal.slice(0, journal.indexOf(mark));
+  const isFailedWait = (entry: JournalEntry) =>
+    mark.causes.includes(entry.op) && readAs(entry, "wait") !== undefined && !errorOf(entry);
+  const first = before.findIndex(isFailedWait);
+  if (first < 0) return [];
+  return before.slice(first).filter((entry) => isFailedWait(entry) || readAs(entry, "step")?.error);
+}
+
+/** Whether a retry removes this cause. A request has the channel that it makes as a cause, and gets a new reply with it. */
+function isRepeatable(entry: JournalEntry): boolean {
+  const effect = readAs(entry, "effect");
+  if (effect === undefined) return errorOf(entry) !== undefined;
+  return effect.refusal !== undefined || parseLabel(entry.is)?.kind === "make";
+}
+
+/** Removes the failures of the compensations from the journal, and sets `again` on their marks. */
+export function reopened(data: RunningData): Pick<Rollback, "journal" | "loops" | "at" | "removed"> {
+  const isOpen = (entry: JournalEntry): entry is OwedMark => isOwedMark(entry) && !entry.again;
+  const causes = new Set(data.journal.filter(isOpen).flatMap((mark) => mark.causes));
+  const loops: Record<string, LoopFrame> = { ...data.loops };
+  const removed: JournalEntry[] = [];
+  const failedWaits = new Set(data.journal.filter(isOpen).flatMap((mark) => failedWaitsOf(mark, data.journal)));
+  const whatStays = (entry: JournalEntry): readonly JournalEntry[] => {
+    if (isOwedMark(entry)) return [entry.again ? entry : ({ ...entry, again: true } as OwedMark)];
+    const hasFailed = failedWaits.has(entry) || (causes.has(entry.op) && isRepeatable(entry));
+    if (!hasFailed) return [entry];
+    const iteration = readAs(entry, "loop")?.failedIteration;
+    if (iteration === undefined) {
+      removed.push(entry);
+      return [];
+    }
+    // A loop continues in the iteration in which it has failed.
+    const { frame, journal, causes: inner = journal.filter(errorOf).map(({ op }) => op) } = iteration;
+    Object.assign(loops, { [entry.op]: frame }, iteration.loops);
+    for (const op of inner) causes.add(op);
+    return journal.flatMap(whatStays);
+  };
+  const journal = data.journal.flatMap(whatStays);
+  return { journal, loops, at: sharedLength(data.journal, journal), removed };
+}

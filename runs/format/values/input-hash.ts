@@ -1,0 +1,62 @@
+/**
+ * Fingerprints of inputs. They let a second start notice another input, even if the run has replaced or dropped its own.
+ */
+import { fingerprinted } from "../../../migrations/runs/values.js";
+import { fingerprint } from "../../../protocol/frozen/fingerprint.js";
+import { isHidden, isOpaque, withoutKey } from "../../../protocol/large-values.js";
+import type { Json } from "../../../protocol/http/responses.js";
+import type { BriefOut } from "../../../protocol/http/runs.js";
+import { taskOf, type RunningData } from "../run.js";
+
+/** The fields of a run that tell its input. */
+export interface WithInput extends Pick<RunningData, "task" | "inputHash"> {
+  readonly input?: Json;
+}
+
+/** The JSON of an input with sorted fields, so that their order does not change its fingerprint. */
+export function canonical(input: Json | undefined = null): string {
+  return JSON.stringify(fingerprinted(withoutKey(input)), (_, value: Json) =>
+    typeof value === "object" && value !== null && !Array.isArray(value)
+      ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))
+      : value,
+  );
+}
+
+/** The user's part of the input. That of a task also has the limits of its activity, which a deployment may change. */
+export function valueOfInput({ input = null, ...run }: WithInput): Json {
+  return (taskOf({ ...run, input }) ?? { input }).input ?? null;
+}
+
+/** Python adds a keyed hash to an encoded input, because its host cannot read that. */
+export function digestOfHidden(value: Json): string | undefined {
+  const { digest } = (isHidden(value) ? value : {}) as { readonly digest?: Json };
+  return typeof digest === "string" ? digest : undefined;
+}
+
+export function hashOfInput(run: WithInput): string {
+  const activity = taskOf({ ...run, input: run.input ?? null })?.activity ?? "";
+  return fingerprint(activity + canonical(valueOfInput(run)));
+}
+
+/** The `inputHash` of a run that drops its input. A reference or an encoded value does not tell its content. */
+export function hashToKeep(run: WithInput): string | undefined {
+  const isKnown = run.input !== undefined && !isOpaque(valueOfInput(run));
+  return run.inputHash ?? (isKnown ? hashOfInput(run) : undefined);
+}
+
+/** The field to add to a run whose input is replaced with `input`. */
+export function hashIfReplaced(run: WithInput, input: Json): Pick<RunningData, "inputHash"> {
+  const inputHash = hashToKeep(run);
+  return inputHash === undefined || inputHash === hashOfInput({ ...run, input }) ? {} : { inputHash };
+}
+
+/**
+ * Why a second start of a run is refused. Undefined if it repeats the first one.
+ * @param conflict undefined if the caller may not read the run
+ */
+export function conflictText(id: string, conflict: BriefOut["Conflict"]): string | undefined {
+  if (conflict === "none") return undefined;
+  if (conflict === undefined) return `The run ${id} exists, and this token may not read it to compare the inputs.`;
+  if (conflict === "request") return `The run ${id} exists, and was started for another request.`;
+  return `The run ${id} exists, and was started with another input. Give each input an ID of its own.`;
+}

@@ -1,0 +1,52 @@
+/** Gives the request for a repair to its verb. */
+import { invariant } from "../../../protocol/frozen/invariant.js";
+import type { RetryOut } from "../../../protocol/http/runs.js";
+import type { RepairRequest, RepairVerb } from "../../format/repairs/repair.js";
+import type { RunView } from "../../views/summary.js";
+import { checkLibraryRun } from "./library-runs.js";
+import { planCheckOf } from "./plans.js";
+import type { RepairOptions } from "./repair.js";
+import { reset } from "./reset.js";
+import { resumeRun } from "./resume.js";
+import type { StateApi } from "../service.js";
+import { settle } from "./settle.js";
+import { checkChange } from "../states.js";
+import { retryOrTryNow } from "./try-now.js";
+
+interface Asked extends Pick<RepairOptions, "by" | "requestId"> {
+  readonly verb: RepairVerb;
+  readonly id: string;
+  /** Nobody has looked at this run. */
+  readonly isByFilter?: boolean;
+  /** Refuses the run if it no longer matches the query that has found it. */
+  readonly checkMatch?: RepairOptions["checkRun"];
+}
+
+export async function repair(service: StateApi, asked: Asked, request: RepairRequest): Promise<RetryOut> {
+  const { verb, id, checkMatch, ...asker } = asked;
+  const { From: from, Step: step, Stored: outcome, DropSignals: dropsSignals } = request;
+  const { DryRun: isDryRun, Reason: reason, Force: isForced, Accept: accepted, IfPlan: ifPlan } = request;
+  if (verb !== "resume") checkChange(service, id, verb);
+  const checkPlan = await planCheckOf(service, { id, ifPlan }, (own) =>
+    repair(own, { ...asked, requestId: undefined }, { ...request, DryRun: true, IfPlan: undefined }),
+  );
+  const checkRun = async (view: RunView) => {
+    // A retry with `Now` also reads the runs that this one awaits.
+    if (view.state.ID !== id) return;
+    await checkMatch?.(view);
+    await checkLibraryRun(service, view, verb, request);
+    checkPlan?.(view);
+  };
+  const options = { ...asker, isDryRun, reason, isForced, accepted, checkRun };
+  switch (verb) {
+    case "resume":
+      return resumeRun(service, id, options);
+    case "retry":
+      return retryOrTryNow(service, id, { ...options, from, isNow: request.Now, dropsSignals });
+    case "reset":
+      return reset(service, id, { ...options, from, version: request.CodeVersion, dropsSignals });
+    case "settle":
+      invariant(step !== undefined && outcome !== undefined, "a settlement has a step and an outcome");
+      return settle(service, id, { ...options, step, outcome });
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * Asks the service for the idempotency keys of a new run, so that they survive a restore. The service writes their seed
+ * over the second half of the run's seed (select/states/generations.ts).
+ */
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
+import { isHidden, withoutKey } from "../../../protocol/large-values.js";
+import type { PutBody } from "../../../protocol/http/requests.js";
+import type { Json } from "../../../protocol/http/responses.js";
+import { canonical, digestOfHidden, valueOfInput } from "../../format/values/input-hash.js";
+import { keySeed, secret } from "../../format/random.js";
+import type { RunningData } from "../../format/run.js";
+import type { StateApi } from "../service.js";
+
+/** Adds a random second half to a seed, which stays if the service does not replace it. */
+export function withPlaceholder(seed: string): string {
+  return keySeed(seed) === seed ? seed + secret(seed, "keys", "") : seed;
+}
+
+/**
+ * An encoded input counts only by its keyed hash, if it has one. Its ciphertext differs each time, and a plain hash would
+ * betray its content.
+ */
+export function keysOfStart({ codec }: StateApi, data: RunningData): Pick<PutBody, "Keys"> {
+  const Placeholder = keySeed(data.seed);
+  if (!/^[\da-f]{32}$/.test(Placeholder)) return {};
+  const input = codec ? null : valueOfInput(data);
+  return { Keys: { Placeholder, Input: longFingerprint(canonical(data.task ? steady(input) : steadyMessage(input))) } };
+}
+
+/** The input of a message to an object has the user's value in its field `input`. */
+function steadyMessage(value: Json): Json {
+  const { input } = (value ?? {}) as { readonly input?: Json };
+  return input === undefined ? steady(value) : { ...(value as object), input: steady(input) };
+}
+
+function steady(value: Json): Json {
+  return isHidden(value) ? (digestOfHidden(value) ?? null) : withoutKey(value);
+}

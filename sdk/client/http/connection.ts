@@ -1,0 +1,193 @@
+/**
+ * The client's end of one upgraded connection (protocol/http/connection.ts). It has no retries and no deadlines of requests.
+ *
+ * Time is counted in ticks of a timer. The event loop reads the socket between two ticks, so a program that was blocked
+ * does not take its own delay for the silence of the node.
+ */
+import { headLine, isNodeHead, MessageReader, messagesPerWrite } from "../../../protocol/http/connection.js";
+import { openMax, responseLimits, type Message, type NodeHead } from "../../../protocol/http/connection.js";
+import type { HttpResponse, Sent } from "./exchange.js";
+import { isNode } from "./node-http.js";
+
+/** The part of a socket of Node.js that a client needs. */
+export interface Socket {
+  on(event: string, listener: (value: unknown) => void): unknown;
+  write(text: string): unknown;
+  ref(): unknown;
+  unref(): unknown;
+  destroy(): unknown;
+}
+
+/** A request that has no response yet. */
+export interface Pending {
+  readonly number: number;
+  /** The whole message. */
+  readonly text: string;
+  readonly bodyBytes: number;
+  readonly sent: Sent;
+  readonly resolve: (response: HttpResponse) => void;
+  readonly reject: (error: unknown) => void;
+  /** Sends the request by plain HTTP instead. */
+  readonly divert: () => void;
+}
+
+/** Asks for the upgrade, and reports its socket, or undefined after a failure. The returned function breaks it off. */
+export type Upgrade = (onEnd: (socket: Socket | undefined) => void) => () => void;
+
+const tickMs = 500;
+/** After so many ticks without a byte from the node, the client asks for a sign of life. */
+const pingTicks = 2;
+/** After so many, it gives up the connection, or the upgrade. That is 2 to 2.5 s. */
+const silentTicks = 5;
+/** Proxies close connections that are idle for longer, and a request that crosses such an end is lost. */
+const idleMsMax = 10_000;
+
+const utf8 = new TextDecoder();
+/** The timers are saved before a test installs fake ones. Only Node.js opens connections. */
+const { setImmediate, setInterval, clearInterval } = isNode ? process.getBuiltinModule("node:timers") : globalThis;
+
+export class Connection {
+  readonly #reader = new MessageReader(responseLimits, isNodeHead);
+  readonly #open = new Map<number, Pending>();
+  readonly #onRetired: () => void;
+  readonly #timer: ReturnType<typeof setInterval>;
+  readonly #breakOff: () => void;
+  /** Undefined until the upgrade has succeeded. */
+  #socket: Socket | undefined;
+  /** The requests, and the lines of other messages, for the next write. */
+  #unsent: (Pending | string)[] = [];
+  #openBytes = 0;
+  #quietTicks = 0;
+  #idleSinceMs = Date.now();
+  #isRetired = false;
+
+  /** @param onRetired is called once, when the connection takes no further requests */
+  constructor(upgrade: Upgrade, onRetired: () => void) {
+    this.#onRetired = onRetired;
+    this.#breakOff = upgrade((socket) => (socket ? this.#begin(socket) : this.#divertAll()));
+    this.#timer = setInterval(() => this.#tick(), tickMs).unref();
+  }
+
+  get isUpgraded(): boolean {
+    return this.#socket !== undefined;
+  }
+
+  /** A client uses half of the limits, because a request that it has cancelled counts at the node a little longer. */
+  get hasRoom(): boolean {
+    return this.#open.size < openMax.requests / 2 && this.#openBytes < openMax.bytes / 2;
+  }
+
+  /** This is also checked before a request, because the timer does not run while a program is frozen. */
+  retireIfUnused(): void {
+    if (this.#socket && this.#open.size === 0 && Math.abs(Date.now() - this.#idleSinceMs) > idleMsMax) this.#retire();
+  }
+
+  send(pending: Pending): void {
+    if (this.#open.size === 0 && this.#socket) {
+      this.#quietTicks = 0;
+      this.#socket.ref();
+    }
+    this.#open.set(pending.number, pending);
+    this.#openBytes += pending.bodyBytes;
+    pending.sent.cutoff.onCut = () => this.#cancel(pending);
+    this.#write(pending);
+  }
+
+  #begin(socket: Socket): void {
+    this.#socket = socket;
+    this.#quietTicks = 0;
+    socket.on("data", (chunk) => this.#receive(chunk as Uint8Array));
+    socket.on("error", (cause) => this.#fail(cause));
+    for (const event of ["end", "close"]) socket.on(event, () => this.#fail(new Error("the other side has closed it")));
+    if (this.#open.size === 0) this.#onIdle();
+    this.#flush();
+  }
+
+  #write(message: Pending | string): void {
+    const count = this.#unsent.push(message);
+    if (count >= messagesPerWrite) this.#flush();
+    else if (count === 1) setImmediate(() => this.#flush());
+  }
+
+  #flush(): void {
+    if (this.#socket === undefined || this.#unsent.length === 0) return;
+    let text = "";
+    for (const message of this.#unsent) {
+      if (typeof message === "string") text += message;
+      // A request that was cancelled by now must not take effect.
+      else if (this.#open.has(message.number)) text += message.text;
+    }
+    this.#unsent = [];
+    this.#socket.write(text);
+  }
+
+  #receive(chunk: Uint8Array): void {
+    this.#quietTicks = 0;
+    try {
+      for (const message of this.#reader.read(chunk)) this.#onMessage(message);
+    } catch (cause) {
+      this.#fail(cause);
+    }
+  }
+
+  #onMessage({ head, body }: Message<NodeHead>): void {
+    if (head[1] === "close") this.#retire();
+    if (head[1] !== "response") return;
+    const [, , number, status, headers] = head;
+    const response = { status, headers: { get: (name: string) => headers[name] }, text: utf8.decode(body) };
+    this.#take(number)?.resolve(response);
+  }
+
+  #cancel({ number, sent }: Pending): void {
+    this.#write(headLine([0, "cancel", number]));
+    this.#take(number)?.reject(sent.cutoff.reason);
+  }
+
+  #take(number: number): Pending | undefined {
+    const pending = this.#open.get(number);
+    if (pending === undefined) return undefined;
+    this.#open.delete(number);
+    this.#openBytes -= pending.bodyBytes;
+    pending.sent.cutoff.onCut = undefined;
+    if (this.#open.size === 0) this.#onIdle();
+    return pending;
+  }
+
+  #onIdle(): void {
+    this.#idleSinceMs = Date.now();
+    // An idle connection must not keep the program alive.
+    this.#socket?.unref();
+    if (!this.#isRetired) return;
+    clearInterval(this.#timer);
+    this.#socket?.destroy();
+  }
+
+  #tick(): void {
+    if (this.#socket && this.#open.size === 0) return this.retireIfUnused();
+    this.#quietTicks += 1;
+    if (this.#quietTicks === pingTicks) this.#write(headLine([0, "ping"]));
+    if (this.#quietTicks < silentTicks) return;
+    if (this.#socket === undefined) return this.#breakOff();
+    this.#retire();
+    for (const { sent } of this.#open.values()) sent.onSilent?.();
+  }
+
+  /** The connection ends as soon as it has no open requests. */
+  #retire(): void {
+    if (this.#isRetired) return;
+    this.#isRetired = true;
+    this.#onRetired();
+    if (this.#open.size === 0) this.#onIdle();
+  }
+
+  #divertAll(): void {
+    this.#retire();
+    for (const number of this.#open.keys()) this.#take(number)?.divert();
+  }
+
+  #fail(cause: unknown): void {
+    this.#retire();
+    const error = new Error("the connection was lost", { cause });
+    for (const number of this.#open.keys()) this.#take(number)?.reject(error);
+  }
+}

@@ -1,0 +1,504 @@
+/**
+ * Sends requests to a cluster: to any endpoint that responds, with retries and one deadline for all attempts.
+ *
+ * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no response, the next
+ * endpoint is tried at once. When all have failed, a pause follows.
+ */
+import { queryText } from "../../../protocol/http/paths.js";
+import { offAbort, onAbort } from "./abort.js";
+import { sleep, systemClock, type Clock } from "../clock.js";
+import { Cutoff } from "./cutoff.js";
+import { Endpoints } from "./endpoints.js";
+import { isUint8Array } from "../../values/stored/bytes.js";
+import { isSlctError, SlctError, hideSecrets } from "../../values/errors.js";
+import { responseOf, isOk } from "./exchange.js";
+import type { HttpResponse, Fetch, Head, Sent } from "./exchange.js";
+import { ownRequest, type ClientInterceptor } from "../../values/intercept.js";
+import { LeaderChoice } from "./leader-choice.js";
+import { Link } from "./link.js";
+import { Liveness } from "./liveness.js";
+import { Namespace } from "../namespace.js";
+import { refusal } from "./refusal.js";
+import { directFetch } from "./node-http.js";
+import { NodeVersion } from "./node-version.js";
+import { release } from "../../../protocol/release.js";
+import type { Address, Target } from "./target.js";
+import { TokenFile } from "./token-file.js";
+import type * as web from "../../values/web.js";
+
+/** When a client tries again, and when it gives up. */
+export interface RetryOptions {
+  /** The time for all attempts of a call together, in ms. The time of `wait` is added. Default 30,000. */
+  readonly timeoutMs?: number;
+  /** The time for one attempt, in ms. The time of `wait` is added. Default 15,000. */
+  readonly attemptTimeoutMs?: number;
+  /** The first backoff after all endpoints have failed, in ms. It doubles up to `pauseMaxMs`. Default 50. */
+  readonly pauseMs?: number;
+  /** The longest backoff, in ms. Default 2,000. */
+  readonly pauseMaxMs?: number;
+  /** Called with the last error each time that all endpoints have failed and a call continues, for example to log it. */
+  readonly onRetry?: (error: SlctError) => void;
+}
+
+/** Endpoints, retries and freshness of a client. */
+export interface TransportOptions {
+  /** The base URLs of the nodes. Any node accepts every request. */
+  readonly endpoints: string | readonly string[];
+  /**
+   * Sends each request, by plain HTTP. Default: one connection for all requests on Node.js, and the global `fetch`
+   * elsewhere.
+   * @remarks
+   * The connection is opened with `node:http` or `node:https` and their global agents, so `NODE_EXTRA_CA_CERTS` applies.
+   * The global `fetch` sends streams and bodies above 64 KiB. It sends all requests if the program has replaced it, or
+   * if the connection cannot be opened, for example because only the proxy of a dispatcher reaches the nodes.
+   */
+  readonly fetch?: Fetch;
+  /**
+   * With false, the global `fetch` sends each request. Use it if a dispatcher, a tracer or a proxy must see them all.
+   * Default: true, so calls share one connection.
+   */
+  readonly batch?: boolean;
+  /** The token, if the cluster has tokens. Default: the environment variable `SLCT_TOKEN`. */
+  readonly token?: string;
+  /**
+   * A file with the token in its first line, in place of `token`. The client reads it again within a second when it
+   * changes, so a rotation needs no restart. Default: the environment variable `SLCT_TOKEN_FILE`, which counts more than
+   * `SLCT_TOKEN`.
+   * @remarks
+   * The file must have a token when the client is made. If it is empty or missing later, the last token stays.
+   */
+  readonly tokenFile?: string;
+  /**
+   * Keeps the runs and channels of this application apart from those of others. Default: none, so the client sees all
+   * names.
+   */
+  readonly namespace?: string | undefined;
+  /** HTTP headers for every request. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /**
+   * The timeouts and the backoff of all calls.
+   * @remarks
+   * The time of a `wait` is added to the timeouts, but an outage can end the call earlier. While a request waits, the
+   * client leaves a node that is silent for 2 s, or not ready for 1.5 s. If a node stops, the wait continues at another
+   * one. With a single endpoint, it leaves only a silent connection, and opens a new one.
+   */
+  readonly retry?: RetryOptions;
+  /**
+   * Gets each `Slct-Warning` of a response, such as `ignored Customer` for a field that the service has dropped, and
+   * the warnings of repairs. Without it, only the warnings of repairs go to the console.
+   */
+  readonly onWarning?: (warning: string) => void;
+  /**
+   * With `linearizable` (default), a read sees every acknowledged write. With `session`, it sees at least all that this
+   * client has seen.
+   */
+  readonly freshness?: "linearizable" | "session";
+  /** The source of time and timers, for tests. Default: `systemClock`. */
+  readonly clock?: Clock;
+  /** Gives random numbers in [0, 1), for tests. Default: `Math.random`. */
+  readonly random?: () => number;
+}
+
+export interface Call {
+  readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+  /** The path from the root, percent-encoded. */
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+  readonly headers?: Readonly<Record<string, string | undefined>>;
+  /** A string is JSON already, and bytes are sent as they are. */
+  readonly body?: object | string | undefined;
+  /** How long the service may hold the request, ms. It is added to the timeouts. */
+  readonly waitMs?: number | undefined;
+  /** The service may work long on the request, so an attempt may take all the time of the call. */
+  readonly isLong?: boolean | undefined;
+  readonly signal?: web.AbortSignal | undefined;
+  /** Default: the namespace of the transport. */
+  readonly namespace?: Namespace;
+  /** The response is a stream without an end, so its node is watched until `signal` aborts. */
+  readonly endless?: boolean;
+  readonly timeoutMs?: number | undefined;
+  /** With false, the call makes only one attempt. */
+  readonly retry?: boolean | undefined;
+  /** A response with `Slct-Ready: false` counts as a 503. */
+  readonly needsReady?: boolean | undefined;
+  /** Called when all endpoints have failed, before the pause: with a 429 if one gave it, otherwise the last error. */
+  readonly onRetry?: ((error: SlctError) => void) | undefined;
+  /** Called when an attempt has failed that may have been applied. */
+  readonly onUnknown?: ((error: SlctError) => void) | undefined;
+}
+
+/** Gives what the caller wants, or the response that refuses the request. */
+type Ask<T extends Head> = (link: Link, path: string, sent: Sent) => Promise<T | HttpResponse>;
+
+interface Attempt {
+  readonly call: Call;
+  readonly init: Pick<Sent, "headers" | "body">;
+  /** Time until the deadline of the call. */
+  readonly leftMs: number;
+  readonly isRepeated: boolean;
+  /** The attempt is broken off if its node is silent. */
+  readonly isWatched: boolean;
+}
+
+const defaults = { timeoutMs: 30_000, attemptTimeoutMs: 15_000, pauseMs: 50, pauseMaxMs: 2_000 } as const;
+/** The longest `Retry-After` that is obeyed. */
+const retryAfterMaxMs = 30_000;
+/** The statuses after which a call is tried again. 408 and 429 come from gateways. */
+const retried: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
+
+/**
+ * Keeps a response in memory as long as its body. Node.js cancels the unread body of a response that it collects, and
+ * a later reader then gets no bytes and no error.
+ */
+const responsesOfBodies = new WeakMap<object, Response>();
+
+export class Transport {
+  readonly clock: Clock;
+  readonly namespace: Namespace;
+  readonly #endpoints: Endpoints;
+  readonly #links = new Map<string, Link>();
+  readonly #fetch: Fetch | undefined;
+  readonly #mayUpgrade: boolean;
+  readonly #asOwn: <T>(run: () => T) => T;
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #tokenFile: TokenFile | undefined;
+  /** The token of that file which the links send. */
+  #linkedToken: string | undefined;
+  readonly #retry: RetryOptions & Record<keyof typeof defaults, number>;
+  readonly #session: boolean;
+  readonly #random: () => number;
+  readonly #onWarning: TransportOptions["onWarning"];
+  /** Undefined with one endpoint, because there is no other to go to. */
+  readonly #liveness: Liveness | undefined;
+  readonly #leaderChoice: LeaderChoice | undefined;
+  readonly #version: NodeVersion;
+  /** The address of the embedded node, if the client follows one. */
+  #embedded: Address | "away" | undefined;
+  /** The attempts of such a client that have no response yet. */
+  readonly #underWay = new Set<Cutoff>();
+  #index = 0;
+  #restore: string | undefined;
+
+  /** @param interceptors their hook `request` runs around upgrades and checks of nodes, which outlast the call that began them */
+  constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
+    const { endpoints, clock = systemClock, random = Math.random } = options;
+    this.#tokenFile = tokenFileOf(options);
+    const token = this.#tokenFile ? undefined : (options.token ?? variable("SLCT_TOKEN"));
+    this.#endpoints = new Endpoints(endpoints, random);
+    this.clock = clock;
+    this.namespace = new Namespace(options.namespace);
+    this.#random = random;
+    this.#fetch = options.fetch;
+    this.#mayUpgrade = options.fetch === undefined && options.batch !== false;
+    this.#asOwn = (run) => ownRequest(interceptors, run);
+    const { inOrder } = this.#endpoints;
+    this.#headers = {
+      "slct-release": release,
+      ...(token && { authorization: `Bearer ${token}` }),
+      ...options.headers,
+    };
+    this.#onWarning = options.onWarning;
+    const given = Object.entries(options.retry ?? {}).filter(([, ms]) => ms !== undefined);
+    this.#retry = { ...defaults, ...Object.fromEntries(given) };
+    this.#session = options.freshness === "session";
+    const askHealth = (endpoint: string, cutoff: Cutoff) =>
+      this.#asOwn(() => this.#linkTo(endpoint).send("/healthz", { method: "GET", headers: {}, cutoff }));
+    const ask = (endpoint: string, signal: AbortSignal) => askHealth(endpoint, Cutoff.by(signal));
+    this.#version = new NodeVersion((endpoint) => {
+      const cutoff = new Cutoff();
+      const cancel = clock.after(this.#retry.attemptTimeoutMs, () => cutoff.cut());
+      return askHealth(endpoint, cutoff).finally(cancel);
+    });
+    this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
+    this.#leaderChoice = inOrder.length > 1 ? new LeaderChoice(this.#endpoints, ask, clock) : undefined;
+  }
+
+  /** Whether requests have a token. */
+  get hasToken(): boolean {
+    return "authorization" in this.#allHeaders();
+  }
+
+  /** The largest log index seen in a response. */
+  get index(): number {
+    return this.#index;
+  }
+
+  /** The cluster version in the last response of a node. Undefined before the first one. */
+  get clusterVersion(): number | undefined {
+    return this.#version.value;
+  }
+
+  /** The last `Slct-Restore` of a node. When it changes, all that was learned from earlier responses may be wrong. */
+  get restore(): string | undefined {
+    return this.#restore;
+  }
+
+  /** Undefined if requests go through a `fetch` of the user. */
+  get target(): Target | undefined {
+    if (this.#fetch) return undefined;
+    const { inOrder: endpoints } = this.#endpoints;
+    const tokenFile = this.#tokenFile?.path;
+    const target = { endpoints, headers: this.#allHeaders(), tokenFile, isDirect: this.#embedded !== undefined };
+    return this.#embedded === "away" ? { ...target, isAway: true } : target;
+  }
+
+  /** Replaces the only endpoint and the token. Calls that are under way follow with their next attempt. */
+  moveTo(address: Address | undefined): void {
+    this.#embedded = address ?? "away";
+    // An attempt that is still connecting could reach another program that takes over the port.
+    for (const cutoff of address === undefined ? this.#underWay : []) cutoff.cut();
+    if (address === undefined) return;
+    this.#endpoints.moveTo(address.endpoint);
+    this.#links.clear();
+  }
+
+  #allHeaders(): Sent["headers"] {
+    const token = typeof this.#embedded === "object" ? this.#embedded.token : this.#tokenFile?.token;
+    return token === undefined ? this.#headers : { ...this.#headers, authorization: `Bearer ${token}` };
+  }
+
+  /** @throws SlctError `bad_request` if the token or a header of the client cannot be sent */
+  #linkTo(endpoint: string): Link {
+    const token = this.#tokenFile?.token;
+    // Requests that are under way keep their connection, which ends when it has been idle.
+    if (token !== this.#linkedToken) this.#links.clear();
+    this.#linkedToken = token;
+    const known = this.#links.get(endpoint);
+    if (known) return known;
+    const isDirect = this.#embedded !== undefined;
+    const link = new Link({
+      endpoint,
+      headers: checkedHeaders(this.#allHeaders()),
+      fetch: this.#fetch ?? (isDirect ? directFetch : undefined),
+      mayUpgrade: this.#mayUpgrade,
+      isDirect,
+      asOwn: this.#asOwn,
+    });
+    this.#links.set(endpoint, link);
+    return link;
+  }
+
+  /** @throws SlctError; the reason of `call.signal` when it aborts */
+  send(call: Call): Promise<HttpResponse> {
+    if (call.method !== "GET") this.#leaderChoice?.onChange();
+    return this.#persist(call, (link, path, sent) => link.send(path, sent));
+  }
+
+  /** Gives the response itself, to be read as a stream. Reading ends when `call.signal` aborts. */
+  open(call: Call): Promise<web.Response> {
+    return this.#persist<Response>(call, async (link, path, sent) => {
+      const response = await link.open(path, sent);
+      if (response.body) responsesOfBodies.set(response.body, response);
+      return response.ok ? response : responseOf(response);
+    });
+  }
+
+  async #persist<T extends Head>(local: Call, ask: Ask<T>): Promise<T> {
+    const call = (local.namespace ?? this.namespace).request(local);
+    const { clock } = this;
+    let init = this.#init(call);
+    let restore = this.#restore;
+    const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
+    let pauseMs = this.#retry.pauseMs;
+    let { inOrder } = this.#endpoints;
+    let limited: SlctError | undefined;
+    for (let tries = 0, silences = 0; ;) {
+      call.signal?.throwIfAborted();
+      // A restored cluster may never reach the log index for which the request asks.
+      if (restore !== this.#restore) init = this.#init(call);
+      restore = this.#restore;
+      // The only endpoint may have moved.
+      if (inOrder.length === 1) ({ inOrder } = this.#endpoints);
+      // If one node after the other seems silent, the health check may be queued behind the call in a full pool of
+      // connections. So the call is then no longer watched.
+      const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
+      const attempt = { call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };
+      const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, ask);
+      if (!(outcome instanceof Retryable)) return outcome;
+      call.signal?.throwIfAborted();
+      if (isSlctError(outcome.error, "unreachable", "timeout", "bad_answer")) call.onUnknown?.(outcome.error);
+      if (call.retry === false || outcome.cut === "deadline") throw outcome.error;
+      silences = outcome.cut === "silence" ? silences + 1 : 0;
+      if (outcome.error.status === 429) limited = outcome.error;
+      if (tries % inOrder.length !== 0) continue;
+      const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
+      if (clock.now() + pause >= end) throw outcome.error;
+      this.#retry.onRetry?.(limited ?? outcome.error);
+      call.onRetry?.(limited ?? outcome.error);
+      limited = undefined;
+      await sleep(clock, pause, call.signal);
+      pauseMs = Math.min(pauseMs * 2, this.#retry.pauseMaxMs);
+    }
+  }
+
+  async #attempt<T extends Head>(endpoint: string, attempt: Attempt, ask: Ask<T>): Promise<T | Retryable> {
+    const { call, init, leftMs, isRepeated, isWatched } = attempt;
+    if (this.#embedded === "away") return notRunning(endpoint);
+    const limitMs = call.isLong ? leftMs : Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), leftMs);
+    const cutoff = new Cutoff();
+    if (this.#embedded !== undefined) this.#underWay.add(cutoff);
+    const abort = () => cutoff.cut(call.signal?.reason);
+    let cut: Cut | undefined;
+    const cutFor = (why: Cut) => () => {
+      cut ??= why;
+      cutoff.cut();
+    };
+    const onLate = cutFor(limitMs === leftMs ? "deadline" : "timeout");
+    const cancel = limitMs === Infinity ? undefined : this.clock.after(limitMs, onLate);
+    onAbort(call.signal, abort);
+    const onSilent = isWatched ? cutFor("silence") : undefined;
+    const unwatch = onSilent && this.#liveness?.watch(endpoint, onSilent);
+    let kept = false;
+    try {
+      const link = this.#linkTo(endpoint);
+      if (this.#version.isNeededFor(endpoint, call)) await this.#version.check(endpoint, call, cutoff);
+      const sent = { method: call.method, headers: init.headers, body: init.body, cutoff, onSilent };
+      const path = call.path + queryText(call.query);
+      let response = await ask(link, path, sent);
+      // Even a call without retries gets the token that has replaced a refused one.
+      if (response.status === 401 && this.#tokenFile?.readAgain() && this.#linkTo(endpoint) !== link)
+        response = await ask(this.#linkTo(endpoint), path, sent);
+      // The token belongs to an earlier start of the embedded node, whose end this client had not yet seen.
+      if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
+      this.#version.note(endpoint, call.path, response);
+      this.#noteHeaders(response);
+      if (call.needsReady && response.headers.get("slct-ready") === "false")
+        throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
+      const isServed = !retried.has(response.status);
+      if (isServed) this.#liveness?.served(endpoint);
+      this.#warn(response);
+      if (isServed && isRepeated) this.#endpoints.prefer(endpoint);
+      if (!isOk(response)) throw refusal(endpoint, response as HttpResponse, call.namespace ?? this.namespace);
+      // Only a `Response` has a body that is still to be read.
+      kept = "body" in response;
+      return response as T;
+    } catch (error) {
+      if (isSlctError(error, "node_too_old")) this.#endpoints.leave(endpoint);
+      if (isSlctError(error, "unauthorized") && this.#tokenFile) return afterRefusedToken(error, this.#tokenFile);
+      if (error instanceof SlctError) {
+        if (error.status === undefined || !(retried.has(error.status) || error.code === "unreachable")) throw error;
+        return new Retryable(error);
+      }
+      if (call.signal?.aborted) throw call.signal.reason;
+      // The rest of a deadline may be too short for any node, so such a timeout says nothing about this one.
+      if (cut !== "deadline" || !isRepeated) this.#endpoints.leave(endpoint);
+      return new Retryable(noResponse(endpoint, error, cut), cut);
+    } finally {
+      cancel?.();
+      this.#underWay.delete(cutoff);
+      // A response that is still being read ends with its caller's signal.
+      if (!kept) offAbort(call.signal, abort);
+      if (kept && call.endless && unwatch) onAbort(call.signal, unwatch);
+      else unwatch?.();
+    }
+  }
+
+  /**
+   * @throws SlctError `bad_request` for a request that cannot be sent. `fetch` would report it like a broken connection
+   */
+  #init({ headers: given, body }: Pick<Call, "headers" | "body">): Attempt["init"] {
+    const headers = checkedHeaders(given);
+    if (this.#session && this.#index > 0) headers["slct-min-index"] ??= String(this.#index);
+    if (isUint8Array(body)) return { headers: { ...headers, "content-type": "application/octet-stream" }, body };
+    if (body !== undefined) headers["content-type"] = "application/json";
+    try {
+      return { headers, body: body === undefined || typeof body === "string" ? body : JSON.stringify(body) };
+    } catch (cause) {
+      throw new SlctError("bad_request", `The request cannot be sent: ${(cause as Error).message}`, { cause });
+    }
+  }
+
+  #noteHeaders(head: Head): void {
+    const restore = head.headers.get("slct-restore");
+    if (restore && restore !== this.#restore) {
+      this.#restore = restore;
+      this.#index = 0;
+    }
+    const index = Number(head.headers.get("slct-index"));
+    if (index > this.#index) this.#index = index;
+  }
+
+  #warn(head: Head): void {
+    // The service percent-encodes the names in a warning, so they have no space.
+    const warnings = this.#onWarning && head.headers.get("slct-warning")?.split(", ");
+    for (const one of warnings || []) this.#onWarning?.(one);
+  }
+}
+
+/** Why an attempt was given up: its node was silent or behind, its own time was over, or that of the call. */
+type Cut = "silence" | "timeout" | "deadline";
+
+/** An error after which another attempt may succeed. */
+class Retryable {
+  readonly error: SlctError;
+  readonly retryAfterMs: number;
+  readonly cut: Cut | undefined;
+
+  constructor(error: SlctError, cut?: Cut) {
+    const retryAfterMs = Number(error.details["retryAfterMs"] ?? 0);
+    this.cut = cut;
+    this.error = error;
+    this.retryAfterMs = Number.isFinite(retryAfterMs) ? Math.min(retryAfterMs, retryAfterMaxMs) : 0;
+  }
+}
+
+/** @throws SlctError `bad_request` */
+function tokenFileOf({ token, tokenFile }: TransportOptions): TokenFile | undefined {
+  if (token !== undefined && tokenFile !== undefined)
+    throw new SlctError("bad_request", "Give `token` or `tokenFile`, not both");
+  const name = token === undefined ? (tokenFile ?? variable("SLCT_TOKEN_FILE")) : undefined;
+  return name ? new TokenFile(name) : undefined;
+}
+
+/** @throws SlctError `unauthorized`, unless the nodes may still learn of the token */
+function afterRefusedToken({ message, details }: SlctError, file: TokenFile): Retryable {
+  const error = new SlctError("unauthorized", `${message.replace(/\.?$/, ".")} ${file.origin}`, {
+    status: 401,
+    details,
+  });
+  if (!file.isNew) throw error;
+  return new Retryable(error);
+}
+
+function notRunning(endpoint: string): Retryable {
+  return new Retryable(new SlctError("unreachable", `${endpoint} cannot be reached: the embedded node has stopped`));
+}
+
+function noResponse(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {
+  if (cut === "timeout" || cut === "deadline") return new SlctError("timeout", `${endpoint} did not answer in time`);
+  // `fetch` refuses a URL with a password, and repeats that URL in its error.
+  const text = hideSecrets(String(cause));
+  return new SlctError("unreachable", `${endpoint} cannot be reached`, {
+    cause: text === String(cause) ? cause : text,
+  });
+}
+
+function checkedHeaders(given: Call["headers"]): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (const name in given) {
+    const value = given[name];
+    if (value === undefined) continue;
+    // `Headers` is slow, and would leave such plain headers as they are.
+    const isPlain = typeof value === "string" && /^[\w-]+$/.test(name) && /^[!-~]+(?: [!-~]+)*$/.test(value);
+    headers[name.toLowerCase()] = isPlain ? value : checkedHeader([name.toLowerCase(), value]);
+  }
+  return headers;
+}
+
+/**
+ * Removes white space around a value, such as the line end of a token.
+ * @throws SlctError `bad_request`. It has no cause, because the error of `Headers` repeats the value
+ */
+function checkedHeader([name, value]: readonly [string, string]): string {
+  try {
+    return new Headers([[name, value]]).get(name) ?? "";
+  } catch {
+    const what = name === "authorization" ? "the token" : `the header ${/^[\w-]*/.exec(name)?.[0]}`;
+    throw new SlctError("bad_request", `The request cannot be sent: ${what} has a line break or an invalid character`);
+  }
+}
+
+/** Reads an environment variable. A runtime without them, such as a browser, gives undefined. */
+function variable(name: string): string | undefined {
+  return (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env?.[name];
+}

@@ -1,0 +1,309 @@
+/**
+ * Decides what the next commit of a run stores. It is the only place that does: the worker adds nothing to it.
+ */
+import { endOf, endStatusOf, type End } from "../../../runs/format/end.js";
+import { sharedLength, factsOf, formatFor, writeRun } from "../../../runs/format/format.js";
+import {
+  marks,
+  startSelect,
+  type Completion,
+  type DoneData,
+  type JournalEntry,
+  type RunningData,
+} from "../../../runs/format/run.js";
+import { runOf } from "../../../runs/format/run.js";
+import { hasFailedItem } from "../../../runs/format/maps.js";
+import { compensatingText } from "../../../runs/format/repairs/owed.js";
+import type { Mark } from "../../../protocol/labels.js";
+import { signalsIn } from "../../../runs/views/unread.js";
+import { firstStepOf } from "../steps/keys.js";
+import { checkCalls, type Deadlock } from "../deadlocks.js";
+import { dataOf, headOf } from "./data.js";
+import { expectedSteps } from "../replay/forecast.js";
+import { withHandovers } from "./handovers.js";
+import { relabel, type Relabelled } from "./labels.js";
+import { takesOf, withPlaces } from "../steps/places.js";
+import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
+import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
+import {
+  hasFailed,
+  isOver,
+  isBuiltIn,
+  isDroppedByFailure,
+  outcomeOf,
+  type Effect,
+  type PartialCommit,
+  type Run,
+  isCancelled,
+} from "../run.js";
+import { storedVars } from "../vars/changes.js";
+import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
+import { announcementOf, atMostOnce, startableSteps } from "../steps/steps.js";
+import { isMessage } from "../../../protocol/names.js";
+
+/** The values that steps have published, and the lengths that the streams have with them. */
+export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | "publishing"> {
+  readonly published: Published;
+}
+
+/** What a commit takes from outside the run. */
+export interface CommitInput extends Setting {
+  readonly outgoing: Outgoing;
+  /** True for a checkpoint, and false for the final commit. `takeReady` decides that. */
+  readonly keepsLease: boolean;
+}
+
+export interface Commit extends Draft {
+  readonly request: Request;
+}
+
+interface Draft extends Content, Partial<Relabelled> {
+  /** A call that would wait for ever. The code must execute again, and get an error at that call. */
+  readonly deadlock?: Deadlock;
+  /**
+   * If the service refuses the commit for good, the run fails. Without this flag it is paused until an operator resumes
+   * it.
+   */
+  readonly mustEnd: boolean;
+}
+
+/**
+ * Whether something has happened that must be stored before a step begins. The result of a select does not count,
+ * because the state still has it.
+ */
+export function hasChanges(run: Run): boolean {
+  const { mustCommit, ended, effects, cancels, bound } = run.unstored;
+  return (
+    mustCommit ||
+    ended.size + effects.size + cancels.size + bound.size + run.commits.partialCommits.length > 0 ||
+    hasSelectsToAdd(run)
+  );
+}
+
+/**
+ * Builds the next commit, and leaves the run as it is. The input `stored` changes the run when the service has the
+ * commit.
+ * @throws SlctError `not_durable`, `too_large`
+ */
+export function commitOf(run: Run, input: CommitInput): Commit {
+  const { outgoing, keepsLease } = input;
+  const [partialCommit] = run.commits.partialCommits;
+  const draft = partialCommit ? partialDraft(run, partialCommit, outgoing) : lastDraft(run, outgoing, keepsLease);
+  if (showsDebt(run, draft, input)) Object.assign(draft, { mark: "owed" });
+  const stored = spilledOf(run, draft, partialCommit?.data.journal ?? run.journal.entries);
+  if (stored) Object.assign(draft, { spilled: stored });
+  if (run.origin.workflow.labels && !partialCommit) Object.assign(draft, relabel(run, input.labels));
+  const request = requestOf(run.origin.id, draft, input);
+  if (!partialCommit) Object.assign(request, { body: withHandovers(run, request.body, keepsLease) });
+  // The end of a state frees all its places, so the request need not name them.
+  if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
+  return Object.assign(draft, { request });
+}
+
+/** Whether a compensation has failed, or a retry has not finished it yet. */
+function isOwing(run: Run): boolean {
+  return run.ending.owed !== undefined || run.data.retried?.isOwed === true;
+}
+
+/**
+ * A node that terminates an open run cannot read data behind a codec, so a label must tell it of the failed
+ * compensation.
+ */
+function showsDebt(run: Run, { data }: Draft, { isEncoded = false }: Setting): boolean {
+  return isEncoded && isOwing(run) && !("result" in data);
+}
+
+function markOf(run: Run): Mark | undefined {
+  const [partialCommit] = run.commits.partialCommits;
+  if (partialCommit) return partialCommit.data.retries ? "retrying" : undefined;
+  const result = outcomeOf(run);
+  if (result === undefined) return run.durable.retries.size > 0 ? "retrying" : undefined;
+  if (run.ending.owed) return "owed";
+  return endStatusOf(result, isCancelled(run)) === "cancelled" ? "cancelled" : undefined;
+}
+
+/** Whether the next commit is cheaper, or makes later ones cheaper, if the journal is that of the state. */
+export function needsJournal(run: Run): boolean {
+  const { journal, data } = run;
+  if (journal.isApart) return false;
+  if (journal.isLarge || run.commits.partialCommits.length > 0) return true;
+  const parts = { input: data.input, dates: data.dates, loops: Object.fromEntries(run.durable.loops) };
+  return maySpill(run) && !isOver(run) && hasLargeValue(parts);
+}
+
+/**
+ * A task and a message keep their values in `Data`. A node reads the input of a task there, and both have few commits.
+ */
+function maySpill({ origin }: Run): boolean {
+  return !origin.workflow.task && !isMessage(origin.id);
+}
+
+/**
+ * Moves the large values of a commit into the journal: see spill.ts. A run that can be retried keeps its values in its
+ * data, where a repair reads them.
+ */
+function spilledOf(run: Run, { data, journal }: Draft, entries: readonly JournalEntry[]): Draft["spilled"] {
+  const { spill = noSpill } = run.stored;
+  if (journal === undefined || !maySpill(run)) return undefined;
+  const whole = { entries, keep: journal.keep };
+  if (!("result" in data)) return spilled(spill, data, whole);
+  if (spill.placed.length === 0 || !runOf(data)) return undefined;
+  if (data.ran === undefined) return { data, journal: beside(spill, journal), spill };
+  const stored = spilled(spill, data.ran, whole);
+  return { ...stored, data: { ...data, ran: stored.data } };
+}
+
+/** The draft of a commit that stores all remaining changes. */
+function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
+  const { unstored } = run;
+  const journal = run.journal.change;
+  const vars = storedVars(run.vars);
+  const effects = [...unstored.effects.values()];
+  const common = {
+    // No step runs after the final commit, so none must be announced.
+    begun: keepsLease ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
+    mark: markOf(run),
+    ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
+    published: outgoing.published,
+    bound: [...unstored.bound],
+    disown: [...unstored.disowned],
+    ...(JSON.stringify(vars) !== JSON.stringify(run.stored.vars) && { vars }),
+  };
+  const result = outcomeOf(run);
+  if (result !== undefined) {
+    const kept = keptOf(run, outgoing);
+    const status = endStatusOf(result, isCancelled(run));
+    return {
+      data: endOf(Object.assign({}, run.data, headOf(run)), {
+        status,
+        result,
+        ...(kept ?? { compensated: "error" in result && hasCompensated(run) }),
+        owed: owedOf(run, result),
+        values: kept ? missedStartOf(run) : unreadOf(run),
+      }),
+      ...common,
+      ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
+      add: [],
+      cancel: [...unstored.cancels, ...run.selects.registered.keys()],
+    };
+  }
+  const add = selectsToAdd(run, keepsLease);
+  const takes = takesOf(run, add, keepsLease && startableSteps(run).length > 0);
+  return {
+    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run, add, keepsLease), takes && { takes }),
+    ...common,
+    ...(journal && { journal }),
+    plainCount: run.journal.plainCount,
+    add,
+    // A select that has got more cases replaces the stored one.
+    cancel: [
+      ...unstored.cancels,
+      ...(run.durable.addsCases ? add.map(({ ID }) => ID).filter((id) => run.selects.registered.has(id)) : []),
+    ],
+  };
+}
+
+/** The most steps that a commit names in `next`. */
+const nextMax = 8;
+
+/**
+ * The steps that are expected to begin right after the open waits: see sdk/interpreter/steps/keys.ts. A step that the run has had already
+ * cannot come again.
+ */
+function nextOf(run: Run, add: Draft["add"], keepsLease: boolean): Pick<RunningData, "next"> | undefined {
+  const known = [...(run.origin.firstSteps ?? [])].filter((one) => !run.journal.get(one.slice(0, one.indexOf(" "))));
+  const waits = keepsLease
+    ? []
+    : [...add.map(({ ID }) => ID), ...run.selects.registered.keys()].filter((op) => run.open.has(op));
+  const expected = expectedSteps(run, waits).map(firstStepOf);
+  const next = expected.length === 0 ? known : [...new Set([...known, ...expected])].slice(-nextMax);
+  return next.length > 0 ? { next } : undefined;
+}
+
+/** The draft of a partial commit. It adds no select, and leaves the variables to the last commit. */
+function partialDraft(run: Run, partialCommit: PartialCommit, outgoing: Outgoing): Draft {
+  const before = run.stored.data;
+  const { journal } = partialCommit.data;
+  const keep = factsOf(before).isApart ? sharedLength(before.journal, journal) : 0;
+  const layout = run.journal.isApart && formatFor({ isApart: true });
+  const effects = partialCommit.effects.map((op) => run.unstored.effects.get(op) as Effect);
+  return {
+    data: withStreams({ ...partialCommit.data, ...layout, turn: run.commits.turns + 1 }, outgoing),
+    ...(run.journal.isApart && { journal: { keep, add: journal.slice(keep) } }),
+    mark: markOf(run),
+    ...effectsOf(run, effects),
+    begun: partialCommit.begun,
+    published: outgoing.published,
+    add: [],
+    cancel: partialCommit.cancels,
+    bound: partialCommit.bound,
+    disown: partialCommit.disowned,
+  };
+}
+
+function effectsOf(run: Run, effects: readonly Effect[]): Pick<Draft, "deadlock" | "effects" | "mustEnd"> {
+  const { mustEnd, eager } = run.origin.workflow;
+  const checked = checkCalls(effects, run.open.newCalls);
+  return {
+    mustEnd: mustEnd === true || (eager === true && run.commits.turns > 0),
+    ...("effect" in checked ? { effects: [], deadlock: checked } : { effects: checked }),
+  };
+}
+
+function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }: Outgoing): RunningData {
+  return Object.assign(data, streams && { streams, lastAttempt }, publishing && { publishing });
+}
+
+/**
+ * What the end of a run keeps of its data: for a retry, or only for the timeline. Only a run that may be
+ * retried uses the field `run`.
+ */
+function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
+  const { origin, data } = run;
+  const { keeps } = run.ending;
+  if (keeps === "nothing" || (!mayContinue(run) && origin.keep === "result")) return undefined;
+  const last = withStreams(dataOf(run, []), outgoing);
+  // The empty list tells a rewind that the failure of a map has aborted no step.
+  const aborted = hasFailedItem(last) && { aborted: last.aborted ?? [] };
+  const stored = { ...writeRun(last), ...aborted, ...(data.raw && { raw: data.raw }) };
+  const compensated = hasCompensated(run) && { undone: true as const };
+  return mayBeRetried(run) && !run.ending.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
+}
+
+function mayBeRetried(run: Run): boolean {
+  return (hasFailed(run) || run.ending.owed !== undefined) && canBeRetried(run);
+}
+
+/** A cancelled child keeps its data too, because a retry of its caller lets it continue. */
+export function mayContinue(run: Run): boolean {
+  return mayBeRetried(run) || (isCancelled(run) && run.data.parent !== undefined && !run.origin.workflow.task);
+}
+
+/** An end that keeps nothing of the run still tells which signals it has not read. */
+function unreadOf(run: Run): Pick<DoneData, "unread"> {
+  const { unfinished } = run.durable;
+  const unread = signalsIn(run.origin.id, [...unfinished, ...run.durable.takeover.received]).map((one) => ({
+    ...one,
+    Data: null,
+  }));
+  return unread.length > 0 ? { unread } : {};
+}
+
+function missedStartOf({ origin: { startAt }, journal }: Run): Pick<DoneData, "startAt"> {
+  return startAt === undefined || journal.get(startSelect) ? {} : { startAt };
+}
+
+export function hasCompensated(run: Run): boolean {
+  return run.ending.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
+}
+
+/** An object and its messages cannot be retried, and neither can code that compensates by itself. */
+function canBeRetried(run: Run): boolean {
+  const { origin } = run;
+  return run.ending.keeps === "all" && (!isBuiltIn(origin.workflow) || origin.workflow.task === true);
+}
+
+function owedOf(run: Run, result: Completion): End["owed"] {
+  if (run.ending.owed) return canBeRetried(run) ? run.ending.owed : { ...run.ending.owed, isFinal: true };
+  return "error" in result && result.error.message.includes(compensatingText) ? false : undefined;
+}

@@ -1,0 +1,263 @@
+/**
+ * What a run notes for its timeline: times, workers, failed attempts, and what its journal drops.
+ *
+ * The notes travel in the commits that happen anyway, and a replay needs none of them. With `keep: "result"` a run
+ * keeps only its parent, its children, the names of its inboxes, the steps that run, and when some selects began.
+ */
+import { caseOps } from "../../../protocol/http/case-ops.js";
+import { hiddenSignalsOf } from "../../../protocol/names.js";
+import type { WithAncestry } from "../../../runs/format/repairs/ancestry.js";
+import { storedPast, withPast } from "../../../runs/format/past.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { abortedMax, begunMax, completion, taskOf } from "../../../runs/format/run.js";
+import { attemptsMade, type TryNotes } from "../../../runs/format/attempts.js";
+import { hasFrames, withoutTrace } from "../../../runs/format/values/trace.js";
+import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../../runs/format/run.js";
+import { isAtMostOnce, type Open, type OpenStep } from "../open.js";
+import { isOver, mayHaveBegunEarlier, type Effect, type Run } from "../run.js";
+import { hasEnded } from "../scope.js";
+import { selectsMax } from "./selects.js";
+
+/** When an attempt began, and how long it took. */
+export type Span = Required<Pick<Notes, "t" | "ms">>;
+
+function isOff({ origin }: Run): boolean {
+  return origin.keep === "result";
+}
+
+/** The notes for something that happens in this turn. */
+export function nowNotes(run: Run): Pick<Notes, "t"> {
+  return isOff(run) ? {} : { t: run.worker.clockMs };
+}
+
+/** The notes for something that began at `t` and ends in this turn. */
+export function spanNotes(run: Run, t: number | undefined): Pick<Notes, "t" | "ms"> {
+  return isOff(run) || t === undefined ? {} : { t, ms: Math.max(0, run.worker.clockMs - t) };
+}
+
+/**
+ * Notes when the code has reached a new select. A stored select keeps the time that is stored for it, if there is one.
+ */
+export function noteOpen(run: Run, { kind, op }: Open): void {
+  if (kind === "select" && !run.selects.registered.has(op) && run.journal.get(op) === undefined)
+    run.notes.openedAt.set(op, run.worker.clockMs);
+}
+
+/**
+ * The notes for the result of a select. The start and the cancellation of a run have no open operation, so they get
+ * only a time.
+ */
+export function waitNotes(run: Run, op: string): Notes {
+  const open = run.open.get(op);
+  if (open?.kind !== "select") return nowNotes(run);
+  const notes = spanNotes(run, run.notes.openedAt.get(op));
+  const { t } = notes;
+  if (t === undefined || open.cases.length < 2) return notes;
+  const timers = open.cases.flatMap(({ At, After }) => {
+    if (typeof After === "number") return t + After;
+    return typeof At === "number" ? At : [];
+  });
+  return timers.length === 0 ? notes : { ...notes, due: Math.round(Math.min(...timers)) };
+}
+
+/** Each commit repeats the names of the inboxes, so the list must stay short. */
+const namesMax = 50;
+
+/**
+ * Notes the name of an inbox if its channel does not show it. The channel has only a fingerprint of a name that is long
+ * or has a slash, and a name with a leading `?` looks like that of a request.
+ */
+export function noteInbox(run: Run, chan: string, name: string): void {
+  if (hiddenSignalsOf(chan, [name]).length > 0)
+    run.notes.inboxNames = [...(run.notes.inboxNames ?? []).filter((one) => one !== name), name].slice(-namesMax);
+}
+
+export function effectNotes(effect: Effect): Notes | undefined {
+  if (effect.kind !== "spawn") return undefined;
+  const activity = taskOf(effect.spawn.data)?.activity;
+  return { child: effect.spawn.id, ...(activity !== undefined && { activity }) };
+}
+
+// --------------------------------------------------------------------------------------------------------------- steps
+
+/** The number of the attempt that runs or comes next. */
+export function attemptOf(run: Run, op: string): number {
+  return attemptsMade(run.durable.retries.get(op)) + 1;
+}
+
+function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
+  const w = run.origin.worker;
+  const n = attemptOf(run, op);
+  return present({ w, n: n > 1 ? n : undefined });
+}
+
+/**
+ * The notes for the attempt that ends a step. Without a span, the attempt has ended earlier, and its notes were stored
+ * with its result.
+ */
+export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
+  if (isOff(run)) return {};
+  const notes: Notes = span ? Object.assign(ownNotes(run, op), span) : (run.durable.ended.get(op) ?? {});
+  const { t, ms, w, n, tries = run.durable.retries.get(op)?.tries } = notes;
+  return present({ t, ms: t === undefined ? undefined : (ms ?? 0), w, n, tries });
+}
+
+/** The notes for an attempt that has failed. */
+export function failedNotes(run: Run, op: string, span: Span | undefined): TryNotes | undefined {
+  return isOff(run) ? undefined : { ...span, ...ownNotes(run, op) };
+}
+
+/**
+ * Each commit repeats the errors of all steps that will be tried again. So only this many of them keep their stack
+ * frames.
+ */
+const tracedMax = 20;
+
+/** The error as the record of a step keeps it until the next attempt has ended. */
+export function retryError(run: Run, op: string, error: WrittenError): WrittenError {
+  if (!hasFrames(error)) return error;
+  let traced = 0;
+  for (const [other, retry] of run.durable.retries)
+    if (other !== op && hasFrames(retry.error) && ++traced >= tracedMax) return withoutTrace(error);
+  return error;
+}
+
+/**
+ * The notes for an attempt whose worker has died or left. Only a checkpoint can have stored when and where the attempt
+ * began.
+ */
+export function lostNotes(run: Run, op: string, n: number): TryNotes | undefined {
+  if (isOff(run)) return undefined;
+  const { t, w } = run.stored.data.begun?.find((one) => one.op === op && (one.n ?? 1) === n) ?? {};
+  return { ...(t !== undefined && { t }), ...(w !== undefined && { w }) };
+}
+
+export function begunOf(run: Run, { op, is, begunMs = run.worker.clockMs }: OpenStep): Begun {
+  return isOff(run) ? { op, is } : { op, is, t: begunMs, ...ownNotes(run, op) };
+}
+
+// ------------------------------------------------------------------------------------------- what the journal lacks
+
+/**
+ * Keeps these dropped entries for the timeline. A replay would note them twice, so it notes nothing. An object notes
+ * nothing either, because each of its messages is a run with its own timeline.
+ */
+export function notePast(run: Run, entries: readonly PastEntry[]): void {
+  if (!isOff(run) && !run.isReplay && !run.origin.workflow.eager && entries.length > 0)
+    run.notes.past = withPast(run.notes.past, entries, mapNotes(run));
+}
+
+/** The counts of the maps. A map also counts as ended when the code around it has ended. */
+function mapNotes(run: Run): RunNotes["maps"] {
+  const { data } = run;
+  const { maps } = run.notes;
+  const { clockMs } = run.worker;
+  if (maps.size === 0) return undefined;
+  for (const [op, { scope, counts }] of maps)
+    if (hasEnded(scope)) counts.endedAt ??= data.maps?.[op]?.endedAt ?? clockMs;
+  return Object.fromEntries(Array.from(maps, ([op, { counts }]) => [op, { ...counts }]));
+}
+
+/** Notes a wait that the code has given up, or that was interrupted. */
+export function noteLeft(run: Run, { kind, op, is }: Open): void {
+  const notes = kind === "select" && run.selects.registered.has(op) ? spanNotes(run, run.notes.openedAt.get(op)) : {};
+  if (notes.t !== undefined) notePast(run, [{ op, is, left: true, ...notes }]);
+}
+
+/**
+ * A rewind must know that this step may have had its effect, even if it never gets an entry. An object is never
+ * rewound.
+ */
+export function noteAborted(run: Run, step: OpenStep): void {
+  const { op, is, state } = step;
+  const { origin } = run;
+  const { aborted } = run.durable;
+  const mayHaveBegun = !run.notes.uncalled.has(op) && (state === "running" || hasEarlierAttempt(run, step));
+  if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !mayHaveBegun) return;
+  aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
+}
+
+/**
+ * Call this when the worker has taken a step, and has not called it in an earlier execution of the code.
+ *
+ * Only a step with one attempt is then certain not to have begun, because another worker would have announced it. A
+ * worker in another language may have the attempt from a host that has died.
+ */
+export function noteUncalled(run: Run, step: OpenStep): void {
+  if (!isAtMostOnce(step) || run.origin.workflow.isHosted || hasEarlierAttempt(run, step)) return;
+  run.notes.uncalled.add(step.op);
+}
+
+/** Call this when an attempt begins. That of an aborted step ends without a call. */
+export function noteCalled(run: Run, { op, aborted }: OpenStep): void {
+  if (aborted === undefined) run.notes.uncalled.delete(op);
+}
+
+function hasEarlierAttempt(run: Run, step: OpenStep): boolean {
+  const { retries, ended } = run.durable;
+  return retries.has(step.op) || ended.has(step.op) || mayHaveBegunEarlier(run, step);
+}
+
+/**
+ * Notes the steps that a run leaves open when it completes, because a reset or a fork executes them again. A step that
+ * is only due counts too, because an earlier execution of the code may have begun it.
+ */
+export function noteOpenSteps(run: Run): void {
+  const { aborted, ended, retries } = run.durable;
+  if (run.origin.workflow.eager) return;
+  for (const open of run.open.values()) {
+    if (open.kind !== "step" || open.aborted || aborted.size >= abortedMax) continue;
+    const { op, is, begunMs } = open;
+    // The end of the run keeps these two records, and a rewind reads them.
+    if (ended.has(op) || retries.has(op)) continue;
+    const attempt = begunMs === undefined ? { op, is } : begunOf(run, open);
+    aborted.set(op, { ...attempt, after: completion });
+  }
+}
+
+/** Forgets the notes about the operations that are no longer open. Call it when a commit is stored. */
+export function forgetClosed(run: Run): void {
+  const { openedAt, uncalled } = run.notes;
+  for (const notes of [openedAt, uncalled]) for (const op of notes.keys()) if (!run.open.has(op)) notes.delete(op);
+}
+
+/** The fields of `Data` that serve the timeline. */
+export function runNotes(run: Run): RunNotes & WithAncestry {
+  const { parent, inLoop, ancestry }: WithAncestry = run.data;
+  const begun: Begun[] = [];
+  for (const step of isOver(run) ? [] : run.open.awake) {
+    if (begun.length === begunMax) break;
+    if (!run.durable.ended.has(step.op)) begun.push(begunOf(run, step));
+  }
+  const waits: Record<string, string[]> = {};
+  let count = 0;
+  for (const [op, t] of isOver(run) ? [] : run.notes.openedAt) {
+    if (count === selectsMax) break;
+    const open = run.open.get(op);
+    if (open === undefined || (isOff(run) && !hasTimerBesideValue(open))) continue;
+    (waits[t] ??= []).push(op);
+    count += 1;
+  }
+  const maps = mapNotes(run);
+  return present({
+    maps,
+    keep: isOff(run) ? ("result" as const) : undefined,
+    parent,
+    isCalled: run.data.isCalled,
+    inLoop,
+    ancestry,
+    names: run.notes.inboxNames,
+    begun: begun.length > 0 ? begun : undefined,
+    waits: count > 0 ? waits : undefined,
+    past: run.notes.past && !isOff(run) ? storedPast(run.notes.past, begun.length > 0) : undefined,
+  });
+}
+
+/**
+ * Such a select always needs its start time: if a schema refuses the value, the select waits again for the rest of its
+ * time.
+ */
+function hasTimerBesideValue(open: Open): boolean {
+  const cases = open.kind === "select" ? open.cases : [];
+  return cases.some(({ After }) => After !== undefined) && cases.some(({ Op }) => Op === caseOps.recv);
+}

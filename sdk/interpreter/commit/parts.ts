@@ -1,0 +1,139 @@
+/**
+ * Divides what the code does at once into several commits, if one would be too large: 20,000 children, or 1,000
+ * results.
+ *
+ * The code cannot be stopped within a turn. So whenever a commit is full, the run is noted as it is at that moment, and
+ * the code continues. The worker then stores these partial commits in their order, and keeps the lease until the last
+ * commit. If it dies between two, the next worker replays the journal, and the code makes the rest again. No select is
+ * added and no step begins before the last commit.
+ */
+import { caseOps } from "../../../protocol/http/case-ops.js";
+import type { ResultOut } from "../../../protocol/http/responses.js";
+import { lostEntry } from "../../../runs/format/attempts.js";
+import { dataOf } from "./data.js";
+import {
+  isBuiltIn,
+  emptyCommitSize,
+  partialCommitLists,
+  type CommitSize,
+  type PartialCommit,
+  type PartialCommitList,
+  type Run,
+} from "../run.js";
+
+/**
+ * A commit is full at this size. The service takes 1,024 items in each list, and a message to an object is two states.
+ * Proxies often refuse more than 1 MiB.
+ */
+const sizeMax = { items: 500, weight: 256 * 1024 } as const;
+/** The service takes 50,000 values in a body of 256 KiB. So each JSON value weighs at least this many characters. */
+const valueWeight = 6;
+
+/** Whether the next commit has room for this value too. */
+export function fits(run: Run, value: unknown): boolean {
+  return run.commits.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= sizeMax.weight;
+}
+
+/** A worker that leaves a broken run stores all outcomes in its data, and cannot split that commit. */
+const rescueWeightMax = 3 * 1024 * 1024;
+
+/** Whether that commit has room for this outcome too. It always has room for the first one. */
+export function fitsRescue({ unstored }: Run, entry: unknown): boolean {
+  return unstored.ended.size === 0 || weightOf(unstored.size) + weigh(entry) <= rescueWeightMax;
+}
+
+export function isFull(run: Run): boolean {
+  const { size } = run.unstored;
+  return size.items >= sizeMax.items || weightOf(size) >= sizeMax.weight;
+}
+
+/** Ends the current partial commit if it is full. Call it before something is added to the changes of a run. */
+export function makeRoom(run: Run): void {
+  if (run.origin.hasOneCommit || !isFull(run)) return;
+  // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has
+  // refused it.
+  if (isBuiltIn(run.origin.workflow) && run.unstored.size.items < sizeMax.items) return;
+  run.commits.partialCommits.push(partialCommitOf(run));
+  run.unstored.size = emptyCommitSize();
+}
+
+/**
+ * Adds a value to the size of the next commit. With `isItem`, it also takes a position in one of the commit's lists.
+ */
+export function countInCommit(run: Run, value: unknown, isItem = false): void {
+  const { size } = run.unstored;
+  size.unweighed.push(value);
+  if (isItem) size.items += 1;
+}
+
+/**
+ * Whether the lists of all partial commits fit into one commit. That commit can be smaller than one of its parts: a
+ * loop that starts a child with its large carry has dropped the carry by then.
+ */
+export function canJoinPartialCommits(run: Run): boolean {
+  const { unstored } = run;
+  const items = partialCommitLists.reduce((sum, list) => sum + unstored[list].size, 0);
+  return run.commits.partialCommits.length > 0 && items <= sizeMax.items;
+}
+
+/** Removes the first partial commit and its changes, because the service has stored it. */
+export function dropPartialCommit(run: Run): void {
+  const { unstored } = run;
+  const partialCommit = run.commits.partialCommits.shift();
+  for (const list of partialCommitLists) for (const key of partialCommit?.[list] ?? []) unstored[list].delete(key);
+}
+
+function weightOf(size: CommitSize): number {
+  for (const value of size.unweighed.splice(0)) size.weight += weigh(value);
+  return size.weight;
+}
+
+function weigh(value: unknown): number {
+  const text = JSON.stringify(value ?? null);
+  let values = 1;
+  for (let at = text.indexOf(","); at >= 0; at = text.indexOf(",", at + 1)) values += 1;
+  return Math.max(text.length, values * valueWeight);
+}
+
+function partialCommitOf(run: Run): PartialCommit {
+  const { unstored } = run;
+  const { registered } = run.selects;
+  const newKeys = (list: PartialCommitList) => {
+    const taken = run.commits.partialCommits.reduce((sum, partialCommit) => sum + partialCommit[list].length, 0);
+    return [...unstored[list].keys()].slice(taken);
+  };
+  const received = [...run.durable.takeover.received, ...unreadOf(run)];
+  const partial = { selects: [...registered.keys()] };
+  const { takes } = run.stored.data;
+  const data = dataOf(run, []);
+  return {
+    data: {
+      ...data,
+      ...(takes && { takes }),
+      ...(received.length > 0 && { received }),
+      partial,
+    },
+    registered: new Map(registered),
+    begun: [...run.open.atMostOnce]
+      .filter((step) => step.isAnnounced && !run.durable.ended.has(step.op))
+      .map((step) => lostEntry(step)),
+    ended: newKeys("ended"),
+    effects: newKeys("effects"),
+    cancels: newKeys("cancels"),
+    bound: newKeys("bound"),
+    disowned: newKeys("disowned"),
+  };
+}
+
+/**
+ * The received values on the agenda whose selects a replay of the partial commit no longer asks for. The commit must
+ * keep them, or they would be lost.
+ */
+function unreadOf(run: Run): ResultOut[] {
+  return run.code.agenda.flatMap((item) => {
+    if (item.kind !== "result") return [];
+    const { Select, Op, Ok } = item.result;
+    const isWithdrawn = run.unstored.cancels.has(Select) && !run.unstored.handled.has(Select);
+    return Op === caseOps.recv && Ok && (isWithdrawn || run.durable.takeover.isLeft(Select)) ? [item.result] : [];
+  });
+}

@@ -1,0 +1,326 @@
+/**
+ * Records what loops do to `p.vars`. A replay builds the variables by executing the code, but it lacks finished
+ * iterations: see restore.ts.
+ *
+ * Nothing tells which code has changed a variable. So the variables are compared whenever the code of another loop may
+ * get to run. In doubt, a change counts for the code before that moment and for the code after it.
+ */
+import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { readAs } from "../../../runs/format/format.js";
+import type {
+  ChangedVars,
+  FirstTurn,
+  JournalEntry,
+  LoopFrame,
+  ReplacedVars,
+  VarChange,
+  VarPath,
+} from "../../../runs/format/run.js";
+import { withFailedIterations } from "../../../runs/rules/rewind/values.js";
+import type { Run } from "../run.js";
+import { changesBetween, changesOf, hasMembers, textOf, valueAt, withChanges } from "./changes.js";
+import type { Members } from "./changes.js";
+import { allReplaced, depthsOf, joinReplaced } from "./identity.js";
+import { changedParts, isWithin, limited, missingParts, movesParts, withoutOldParts } from "./parts.js";
+import { withParts, type ChangedPart } from "./parts.js";
+import { sharedVarsOf } from "./sharing.js";
+import { beginWatch, takeCopy, takeDifference, type Difference } from "./watch.js";
+
+/** A loop next to other code stores its part of a variable whole, if the JSON has at most this many characters. */
+const wholeMax = 1024;
+
+/** Call this when the code reaches a loop that has not ended. */
+export function watchLoop(run: Run, loop: string): void {
+  const watch = run.code.loopVars;
+  handOver(run, bodyOf(loop));
+  if (!isWatching(run)) beginWatch(run);
+  if (watch.before.size === 0) watch.isRead = false;
+  watch.before.set(loop, watch.copy);
+}
+
+/** Call this when the code asks for an operation. */
+export function noteActor(run: Run, op: string): void {
+  const { before, actor = "" } = run.code.loopVars;
+  if (before.size > 0 && loopOf(op) !== loopOf(actor)) compare(run, op);
+}
+
+/** Call this when it is certain that the code of this operation gets to run, and has not run since the last call. */
+export function handOver(run: Run, op: string): void {
+  const watch = run.code.loopVars;
+  compare(run, watch.actor ?? op);
+  watch.actor = op;
+}
+
+/** Call this when the first call of the body may continue. For the rest of the turn, the code around it may run too. */
+export function shareTurn(run: Run, loop: string): void {
+  handOver(run, bodyOf(loop));
+  run.code.loopVars.reached = loop;
+}
+
+/** Call this when a turn begins. */
+export function watchTurn(run: Run): void {
+  run.code.loopVars.actor = run.code.given?.op ?? "";
+}
+
+/** Call this when the code stops executing. */
+export function compareLoops(run: Run): void {
+  compare(run, run.code.loopVars.actor ?? "");
+}
+
+/** Call this when a turn is over, and before the next one. */
+export function settleVars(run: Run): void {
+  const watch = run.code.loopVars;
+  if (watch.actor === undefined) return;
+  noteFirstTurns(run);
+  Object.assign(watch, { actor: undefined, reached: undefined });
+}
+
+/** Call this at the end of the replay. Later changes are compared with the variables that it has built. */
+export function watchAfterReplay(run: Run): void {
+  const watch = run.code.loopVars;
+  watch.removed.clear();
+  watch.skipped.clear();
+  if (watch.before.size === 0) return;
+  beginWatch(run);
+  // Changed code may have made changes of which the stored frames know nothing.
+  const parts = changedParts(run.stored.vars, watch.copy);
+  const replaced = parts.map(({ path }) => path.slice(0, 1));
+  if (parts.length > 0) attribute(run, { parts, replaced, earlier: watch.copy }, []);
+  // A rewind may have dropped the entry before a first turn, and a new entry could then get its name.
+  for (const loop of watch.before.keys())
+    if (!run.journal.get(run.durable.loops.get(loop)?.firstTurn?.after ?? "")) watch.begun.add(loop);
+  noteFirstTurns(run);
+}
+
+/** The members of the frame of an iteration that begins now. */
+export function varsOfIteration(run: Run, loop: string): Partial<LoopFrame> {
+  const watch = run.code.loopVars;
+  const vars = copyAtEdgeOf(run, loop);
+  const before = watch.before.get(loop) ?? {};
+  const { ownVars: own, hasMovedVars } = run.durable.loops.get(loop) ?? {};
+  // The loop may have deleted the only variable, which other code had set.
+  const hasVars = [vars, before, own ?? []].some((one) => Object.keys(one).length > 0);
+  const copiedVars = copiedBy(run, loop);
+  const changed = () => [...(own ?? changedParts(before, vars).map(({ path }) => path)), ...(copiedVars ?? [])];
+  if (!run.isReplay) watch.begun.add(loop);
+  return {
+    ...(hasVars && { vars, replacedVars: replacedBy(run, loop) }),
+    ...(own && { ownVars: withoutOldParts(own, vars) }),
+    ...present({ hasMovedVars, copiedVars, deletedVars: deletedBy(run, loop, vars) }),
+    ...sharedVarsOf(run, changed),
+  };
+}
+
+/** Call this when a loop ends. @returns what it has changed */
+export function varsOfEnd(run: Run, loop: string): ChangedVars {
+  const watch = run.code.loopVars;
+  const after = copyAtEdgeOf(run, loop);
+  const before = watch.before.get(loop) ?? after;
+  const own = run.durable.loops.get(loop)?.ownVars;
+  const vars = own ? own.flatMap((path) => changesOfPart(before, after, path)) : changesBetween(before, after);
+  const replacedVars = replacedBy(run, loop);
+  const copiedVars = equalObjects(copiedBy(run, loop) ?? [], before, after);
+  const shared = sharedVarsOf(run, () => [...vars.map(({ path }) => path), ...copiedVars]);
+  const objects = copiedVars.length > 0 ? { copiedVars, ...shared } : shared;
+  watch.before.delete(loop);
+  watch.actor = loop;
+  if (vars.length === 0) return objects;
+  // A replay repeats these changes here, which may be after it has restored a later iteration of another loop.
+  if (!run.isReplay) attribute(run, { parts: [], replaced: [], earlier: after }, [loop]);
+  return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }), ...objects };
+}
+
+/** Call this before the entries with this prefix leave the journal, because a first turn must name one that stays. */
+export function moveFirstTurns({ durable: { loops }, journal: { entries } }: Run, prefix: string): void {
+  for (const [loop, frame] of loops) {
+    const { firstTurn } = frame;
+    if (!firstTurn?.after.startsWith(prefix)) continue;
+    const at = entries.findLastIndex(({ op }) => op === firstTurn.after);
+    const after = entries.slice(0, at).findLast(({ op }) => !op.startsWith(prefix))?.op ?? "";
+    loops.set(loop, { ...frame, firstTurn: { ...firstTurn, after } });
+  }
+}
+
+/**
+ * The frames for a journal that keeps only some of its entries. A first turn that has followed a removed entry then
+ * follows the last one before it that stays. A replay would otherwise set the variables back behind later work.
+ */
+export function withFirstTurnsIn(
+  loops: Readonly<Record<string, LoopFrame>>,
+  entries: readonly JournalEntry[],
+  staying: readonly JournalEntry[],
+): Record<string, LoopFrame> {
+  const kept = new Set(staying);
+  const frames = Object.entries(loops).map(([loop, frame]) => {
+    const { firstTurn } = frame;
+    const at = entries.findIndex(({ op }) => op === firstTurn?.after);
+    const isFollowed = at >= 0 && entries.slice(at).some((entry) => kept.has(entry));
+    const after = isFollowed && entries.slice(0, at + 1).findLast((entry) => kept.has(entry))?.op;
+    return [loop, firstTurn && after ? { ...frame, firstTurn: { ...firstTurn, after } } : frame] as const;
+  });
+  return Object.fromEntries(frames);
+}
+
+/** The variables at the end of the turn in which the iteration began. */
+export function varsAfterFirstTurn({ vars = {}, firstTurn }: LoopFrame): Members {
+  return withChanges(vars, firstTurn?.changes ?? []);
+}
+
+/** The start of the names of all operations in the loop. */
+function bodyOf(loop: string): string {
+  return `${loop}@`;
+}
+
+/** The innermost loop around the operation, as {@link bodyOf} gives it. */
+function loopOf(op: string): string {
+  return op.slice(0, op.lastIndexOf("@") + 1);
+}
+
+/** A replay need not watch the variables, because the stored frames have its changes already. */
+function isWatching(run: Run): boolean {
+  return run.code.loopVars.before.size > 0 && !run.isReplay;
+}
+
+/** The variables at the start or the end of an iteration. */
+function copyAtEdgeOf(run: Run, loop: string): Members {
+  compare(run, bodyOf(loop));
+  if (!isWatching(run)) takeCopy(run);
+  return run.code.loopVars.copy;
+}
+
+/** @param next an operation of the code that runs now, and may have made the last changes */
+function compare(run: Run, next: string): void {
+  const watch = run.code.loopVars;
+  const { actor = next, reached = next } = watch;
+  watch.actor = next;
+  const difference = isWatching(run) && takeDifference(run);
+  if (difference) attribute(run, difference, [actor, next, reached]);
+}
+
+/**
+ * Notes the changes in the frames of the loops. A frame lists its parts only if the loop runs next to other code.
+ * @param actors operations of the code that may have made the changes. Without any, that may be the code of each loop
+ */
+export function attribute(run: Run, { parts, replaced, earlier }: Difference, actors: readonly string[]): void {
+  const { loops } = run.durable;
+  for (const [loop, before] of run.code.loopVars.before) {
+    const frame = loops.get(loop);
+    if (frame === undefined) continue;
+    const inside = actors.filter((op) => op === cancelSelect || op.startsWith(bodyOf(loop)));
+    const isOwn = inside.length > 0 || actors.length === 0;
+    const isAlone = frame.ownVars === undefined && inside.length === actors.length && !run.code.loopVars.isRead;
+    const own = isAlone ? undefined : (frame.ownVars ?? withParts([], changedParts(before, earlier), true));
+    const ownVars = own && withParts(own, parts, isOwn);
+    if (own && actors.length > 0)
+      run.durable.sharedVar ??= sharedIn(parts, [
+        ...(inside.length < actors.length ? own : []),
+        ...(isOwn ? partsOfOthers(own, before, earlier) : []),
+      ]);
+    const hasReplaced = isOwn && replaced.length > 0;
+    const replacements = hasReplaced && withReplaced(run, loop, replaced);
+    const hasMovedVars = (own && inside.length < actors.length && movesParts(own, parts, earlier)) || undefined;
+    if (hasReplaced || hasMovedVars || ownVars !== frame.ownVars)
+      loops.set(loop, { ...frame, ...replacements, ...present({ ownVars, hasMovedVars }) });
+  }
+}
+
+/** The parts that other code has changed since the code has reached the loop. */
+function partsOfOthers(own: readonly VarPath[], before: Members, now: Members): VarPath[] {
+  const paths = changedParts(before, now).map(({ path }) => path);
+  return paths.filter((path) => !own.some((one) => isWithin(path, one) || isWithin(one, path)));
+}
+
+/** The first variable in which these changes meet one of the paths. A new item of a list does not meet the other items. */
+function sharedIn(changes: readonly ChangedPart[], paths: readonly VarPath[]): string | undefined {
+  const meets = ({ path, hasGrown }: ChangedPart) =>
+    paths.some((one) => isWithin(path, one) || (!hasGrown && isWithin(one, path)));
+  return changes.find(meets)?.path[0];
+}
+
+/** The members of the frame after the loop has replaced these objects. */
+function withReplaced(run: Run, loop: string, replaced: readonly VarPath[]): Partial<LoopFrame> {
+  const { before, copy } = run.code.loopVars;
+  const { copiedVars = [] } = run.durable.loops.get(loop) ?? {};
+  const copied = equalObjects(replaced, before.get(loop) ?? {}, copy);
+  return {
+    replacedVars: joinReplaced([replacedBy(run, loop), depthsOf(replaced)]),
+    ...(copied.length > 0 && { copiedVars: limited([...copiedVars, ...copied]) }),
+  };
+}
+
+/** A replaced variable counts as a copy too, as soon as it has its first content again. */
+function copiedBy(run: Run, loop: string): readonly VarPath[] | undefined {
+  const { before, copy } = run.code.loopVars;
+  const { copiedVars = [] } = run.durable.loops.get(loop) ?? {};
+  const replaced = Object.entries(replacedBy(run, loop)).flatMap(([name, depth]) => (depth === 0 ? [[name]] : []));
+  const paths = limited([...copiedVars, ...equalObjects(replaced, before.get(loop) ?? {}, copy)]);
+  return paths.length > 0 ? paths : undefined;
+}
+
+/** The paths at which both have a list or an object with the same content. */
+function equalObjects(paths: readonly VarPath[], one: Members, other: Members): VarPath[] {
+  return paths.filter((path) => {
+    const value = valueAt(one, path);
+    return hasMembers(value) && textOf(value) === textOf(valueAt(other, path));
+  });
+}
+
+/** A loop next to other code needs no such list, because a replay restores only its own parts. */
+function deletedBy(run: Run, loop: string, vars: Members): readonly VarPath[] | undefined {
+  if (run.durable.loops.get(loop)?.ownVars) return undefined;
+  const paths = missingParts(run.code.loopVars.before.get(loop) ?? {}, vars, replacedBy(run, loop));
+  return paths.length > 0 ? limited(paths) : undefined;
+}
+
+/** The loop may have taken from a list what other code had put in, so the difference alone can be too little. */
+function changesOfPart(before: Members, after: Members, path: VarPath): VarChange[] {
+  const value = valueAt(after, path);
+  if ((textOf(value)?.length ?? 0) > wholeMax) return changesOf(valueAt(before, path), value, path);
+  return [{ path, ...present({ value }) }];
+}
+
+/** What the loop has replaced so far. A variable that the loop has made and deleted again does not count. */
+function replacedBy({ code: { loopVars: watch }, durable }: Run, loop: string): ReplacedVars {
+  const { vars = {}, replacedVars = allReplaced(Object.keys(vars)) } = durable.loops.get(loop) ?? {};
+  const exists = (name: string) => [watch.copy, watch.before.get(loop) ?? {}].some((one) => Object.hasOwn(one, name));
+  return Object.fromEntries(Object.entries(replacedVars).filter(([name]) => exists(name)));
+}
+
+/** Call this before a cancelled loop keeps its iteration, which may have begun in this very turn. */
+export function endFirstTurn(run: Run, loop: string): void {
+  noteFirstTurns(run, (op) => bodyOf(op).startsWith(bodyOf(loop)));
+}
+
+/** Notes where the iterations of this turn have begun among the entries of the journal. */
+function noteFirstTurns(run: Run, isWanted: (loop: string) => boolean = () => true): void {
+  const { loops } = run.durable;
+  const { begun, copy } = run.code.loopVars;
+  const hasVars = (loop: string) => loops.get(loop)?.vars !== undefined || Object.keys(copy).length > 0;
+  const wanted = [...begun].filter(isWanted);
+  const frames = wanted.filter((loop) => loops.has(loop) && hasVars(loop));
+  for (const loop of wanted) begun.delete(loop);
+  if (frames.length === 0) return;
+  const after = run.journal.entries.at(-1)?.op ?? "";
+  // A repair may open a failed loop again, so its first turn counts too.
+  const order = 1 + (run.code.loopVars.lastOrder ?? lastOrderIn(run));
+  run.code.loopVars.lastOrder = order;
+  for (const loop of frames) {
+    const frame = loops.get(loop) as LoopFrame;
+    loops.set(loop, { ...frame, firstTurn: firstTurnOf({ after, order }, frame.vars ?? {}, copy) });
+  }
+}
+
+function lastOrderIn({ durable, journal }: Run): number {
+  const failed = withFailedIterations(journal.entries).flatMap((entry) => readAs(entry, "loop")?.failedIteration ?? []);
+  const frames = [
+    ...durable.loops.values(),
+    ...failed.flatMap(({ frame, loops = {} }) => [frame, ...Object.values(loops)]),
+  ];
+  return frames.reduce((most, { firstTurn }) => Math.max(most, firstTurn?.order ?? 0), 0);
+}
+
+function firstTurnOf({ after, order }: FirstTurn, atStart: Members, atEnd: Members): FirstTurn {
+  const changes = changesBetween(atStart, atEnd);
+  return { after, order, ...(changes.length > 0 && { changes }) };
+}

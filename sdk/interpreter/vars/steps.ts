@@ -1,0 +1,139 @@
+/**
+ * Notices that a step has changed `p.vars`. A replay skips finished steps, so such a change is a bug, which pauses the run.
+ *
+ * What changes while the code of the workflow does not execute is the work of a step, but nothing tells of which one.
+ * So the next entry notes the code of all open steps, and a replay meets the bug again until one of them is edited.
+ */
+import { recordedChanges } from "../../../migrations/runs/step-vars.js";
+import { fingerprint } from "../../../protocol/frozen/fingerprint.js";
+import { readAs } from "../../../runs/format/format.js";
+import type { JournalEntry } from "../../../runs/format/run.js";
+import { SlctError } from "../../values/errors.js";
+import { attribute, compareLoops } from "./loops.js";
+import { countInCommit } from "../commit/parts.js";
+import { restore } from "./restore.js";
+import { hasQuirk, type Run } from "../run.js";
+import { seenVarsOf } from "./seen.js";
+import { changesOf, hasMembers, memberOf, setMember, valueAt, type Members } from "./changes.js";
+import { turnedInto } from "./identity.js";
+import { changedParts } from "./parts.js";
+import { sharingOf } from "./sharing.js";
+import { beginWatch, takeDifference } from "./watch.js";
+
+/** Call this when the code of the workflow stops executing. */
+export function leaveCode(run: Run): void {
+  compareLoops(run);
+  if (!run.isReplay) watchSteps(run);
+}
+
+/** Call this at the end of the replay. Hosted code has its variables in another program, out of the reach of its steps. */
+export function watchSteps(run: Run): void {
+  const { stepVars, loopVars } = run.code;
+  stepVars.isWatching = run.open.awake.size + run.durable.retries.size > 0 && !run.origin.workflow.isHosted;
+  // While a loop runs, the variables are watched anyway.
+  if (stepVars.isWatching && loopVars.before.size === 0) beginWatch(run);
+}
+
+/** Call this right before the code executes. Other tasks of the event loop, and so steps, may have run until then. */
+export function enterCode(run: Run): void {
+  const { stepVars, given } = run.code;
+  noteChanges(run);
+  const isNew = given !== stepVars.entered;
+  stepVars.entered = given;
+  if (!isNew || given === undefined) return;
+  const [name] = stepVars.earlier.keys();
+  if (name !== undefined && !hasQuirk(run, "stepsChangeVars")) noteBug(run, given, name);
+  else if (name !== undefined && readAs(given, "step")) record(run, given);
+  Object.assign(given, seenVarsOf(run, given.op));
+}
+
+/** Call this for the entry of a step that has ended after the code broke. */
+export function noteUnseenChanges(run: Run, entry: JournalEntry): void {
+  noteChanges(run);
+  const [name] = run.code.stepVars.earlier.keys();
+  if (name === undefined) return;
+  if (hasQuirk(run, "stepsChangeVars")) record(run, entry);
+  else noteBug(run, entry, name);
+}
+
+/** Call this when an attempt has failed, and another one follows. The worker may leave the run before the next entry. */
+export function noteFailedAttempt(run: Run): void {
+  noteChanges(run);
+  const [name] = run.code.stepVars.earlier.keys();
+  if (name !== undefined && !hasQuirk(run, "stepsChangeVars")) run.code.stepVars.changed = name;
+}
+
+/** Call this after a turn. The entry of that turn stays, so the step that has ended does not execute again. */
+export function bugOfStep({ code }: Run): SlctError | undefined {
+  const name = code.stepVars.changed;
+  if (name === undefined) return undefined;
+  const what = `a step has changed p.vars.${name}, and a replay would lose that change`;
+  return new SlctError("not_durable", `${what}. Return the value from the step, and assign it in the workflow`);
+}
+
+/** Call this before the code gets the entry. */
+export function repeatStepVars(run: Run, entry: JournalEntry): void {
+  const { stepVars } = run.code;
+  const step = run.open.get(entry.op);
+  stepVars.text = step?.kind === "step" ? step.text : undefined;
+  if (entry.changedVar && entry.changedVar.steps === codeOfSteps(run)) stepVars.changed = entry.changedVar.name;
+  const recorded = readAs(entry, "step");
+  if (recorded?.changedVars === undefined) return;
+  const share = sharingOf(run.vars, recorded.sharedVars);
+  const moves = (recorded.movedVars ?? []).map(([from, to]) => ({ object: valueAt(run.vars, from), to }));
+  restore(run, recordedChanges(run.origin.data, recorded), recorded.replacedVars ?? {});
+  // The code may still refer to an object that the step has moved within the variables.
+  for (const { object, to } of moves) {
+    const copy = valueAt(run.vars, to);
+    if (!hasMembers(object) || !hasMembers(copy)) continue;
+    const moved = turnedInto(object, copy, { depth: 1, place: to.join("."), removed: run.code.loopVars.removed });
+    setMember(valueAt(run.vars, to.slice(0, -1)) as Members, to.at(-1) ?? "", moved);
+  }
+  share();
+}
+
+/** After a refused commit the code executes again, but a running step still has the variables of the earlier execution. */
+export function adoptStepVars(run: Run, earlier: Run): void {
+  noteChanges(earlier);
+  const changes = [...earlier.code.stepVars.earlier].flatMap(([name, old]) =>
+    changesOf(old, memberOf(earlier.vars, name), [name]),
+  );
+  earlier.code.stepVars.earlier.clear();
+  restore(run, changes, {});
+}
+
+function noteChanges(run: Run): void {
+  const { stepVars, given } = run.code;
+  const difference = stepVars.isWatching && takeDifference(run);
+  if (!difference) return;
+  for (const [name = ""] of difference.parts.map(({ path }) => path))
+    if (!stepVars.earlier.has(name)) stepVars.earlier.set(name, memberOf(difference.earlier, name));
+  const open = [...run.open.values()].flatMap(({ kind, op }) => (kind === "step" ? op : []));
+  attribute(run, difference, given && readAs(given, "step") ? [...open, given.op] : open);
+}
+
+function noteBug(run: Run, entry: JournalEntry, name: string): void {
+  run.code.stepVars.changed = name;
+  Object.assign(entry, { changedVar: { name, steps: codeOfSteps(run) } });
+}
+
+/** A fingerprint of the functions of the open steps, and of the one whose entry the code gets. */
+function codeOfSteps({ open, code }: Run): string {
+  const texts = [...open.values()].map((one) => (one.kind === "step" ? one.text : undefined));
+  return fingerprint([...new Set([code.stepVars.text, ...texts])].sort().join(""));
+}
+
+/** Stores the changes in the entry of the next step that ends, for a run whose steps may make them. */
+function record(run: Run, entry: JournalEntry): void {
+  const { stepVars, loopVars } = run.code;
+  const changed = [...stepVars.earlier].map(([name, old]) => [old, memberOf(loopVars.copy, name), [name]] as const);
+  stepVars.earlier.clear();
+  // The entry leaves the journal with its iteration, so its loop must store these changes too.
+  const parts = changed.flatMap((one) => changedParts(...one));
+  attribute(run, { parts, replaced: [], earlier: loopVars.copy }, [entry.op]);
+  const vars = changed.flatMap((one) => changesOf(...one));
+  // The change may be that of a step that still runs, and that a repair executes again.
+  if (run.open.awake.size > run.open.due.size) run.durable.sharedVar ??= vars[0]?.path[0];
+  Object.assign(entry, { vars });
+  countInCommit(run, vars);
+}

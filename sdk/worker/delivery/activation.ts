@@ -1,0 +1,718 @@
+/**
+ * Executes one delivery of a run, from the arrival of its state until the final commit. It does what the interpreter
+ * says is ready: it encodes and sends commits, and starts steps. It adds nothing to a commit.
+ *
+ * A delivery without a step has only the final commit, which ends the lease. Before a step begins, a checkpoint stores
+ * everything before it and keeps the lease. The result of a step is stored before anything that follows from it happens
+ * outside.
+ */
+import {
+  brokenBy,
+  commitOf,
+  doubtfulRefusal,
+  explained,
+  firstStepOf,
+  fits,
+  hasFailed,
+  hasThrownBug,
+  isOver,
+  lacksFollowed,
+  leaseStepOf,
+  moveOf,
+  mustStore,
+  needsRecord,
+  noteCalled,
+  noteUncalled,
+  outcomeOf,
+  plainRequestOf,
+  progressFingerprint,
+  refusalIn,
+  remedyFor,
+  rescueOf,
+  sizeWarning,
+  skewOf,
+  step,
+  takeAborted,
+  takeReady,
+  wreckOf,
+  type Commit,
+  type DueStep,
+  type Loss,
+  type OpenStep,
+  type Ready,
+  type Refusal,
+  type Remedy,
+  type Request,
+  type Setting,
+} from "../../interpreter/for-worker.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.js";
+import { inStoredForm, isRunData, workflowOf } from "../../../runs/format/format.js";
+import { leasedSteps } from "../../../runs/rules/amend.js";
+import type { Admitted } from "../../../runs/rules/take-limits.js";
+import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { prefixOf } from "../../../protocol/names.js";
+import { returnedIn, type StoredData } from "../../../runs/format/run.js";
+import type { Labels } from "../../../protocol/labels.js";
+import { restoreOf } from "../../client/runs/access.js";
+import { sleep } from "../../client/clock.js";
+import type { Delivery, Outbox } from "../../workflow/steps/outbox.js";
+import type { Runner } from "../../workflow/replay/runner.js";
+import { read, readResults, type Coding } from "../../values/codecs/coding.js";
+import { Failure, isLasting, isSlctError, SlctError } from "../../values/errors.js";
+import { admission } from "./take-limits.js";
+import { runAttempt, type StepEnd } from "./attempt.js";
+import {
+  endIfInterrupted,
+  isBreak,
+  misfitAfterBug,
+  misfitOf,
+  pauseIfOffering,
+  reopenedLoop,
+  reopenedSteps,
+  storedWreck,
+  type Delivered,
+  type Misfit,
+} from "./broken.js";
+import { pauseIfExhausted } from "./exhaustion.js";
+import { foreignChildren, spareForeignChildren } from "./children.js";
+import { warnOfOriginals } from "../repairs/fork-warnings.js";
+import { withDecodedDetails } from "./heartbeats.js";
+import type { Arrival, LeaseHandle } from "./lease-handle.js";
+import { shortened } from "../../../runs/format/values/shorten.js";
+import { stopping } from "../../session/lease.js";
+import { commitBackoffMs, mayPass } from "../../session/patience.js";
+import { firstLineOf } from "../../session/returns.js";
+import type { Patch, Step } from "../../session/types.js";
+import { subjectOf } from "../telemetry/logger.js";
+import { compareInputs } from "./other-inputs.js";
+import { Notices } from "./notices.js";
+import { endedAgain, leftFor, open } from "./opening.js";
+import { FamilyGuard } from "../repairs/originals.js";
+import { patchOf } from "./patch.js";
+import { openOutbox, Pacer } from "./publishing.js";
+import { completeRewind } from "../repairs/rewinding.js";
+import type { Runtime } from "../runtime.js";
+import { noteFollowed } from "../repairs/leftovers.js";
+
+/**
+ * Executes a run that was delivered to this worker.
+ * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
+ */
+export async function activate(state: StateOut, lease: LeaseHandle, runtime: Runtime): Promise<void> {
+  const skewMs = skewOf({ deliveredMs: state.UpdatedAt, ownMs: runtime.clock.now() });
+  const data = (await read(runtime.codingFor(lease), state.Data)) as unknown;
+  if (!isRunData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
+  // Tokens have rights by ID. `Data` can name any workflow, even one that its writer may not start, so the two must
+  // agree.
+  if (!state.ID.startsWith(prefixOf(workflowOf(data))))
+    throw new SlctError(
+      "bad_id",
+      `state ${state.ID} names the workflow ${workflowOf(data)}, but its ID is that of another`,
+    );
+  lease.subject = subjectOf(state.ID, data.version);
+  if ("result" in data) return lease.store(await endedAgain(state, data, lease, runtime));
+  const stored = inStoredForm(data);
+  const readable = await withDecodedDetails(runtime.codecs, state);
+  const activation = await prepare(readable, stored, lease, runtime).catch(async (error: unknown) => {
+    if (!isBreak(error)) throw error;
+    const isMisfit = error.code === "journal_mismatch" && stored.gaps !== undefined;
+    const misfit = isMisfit ? await misfitOf(error, { state, data: stored, lease, runtime }) : undefined;
+    const broken = { id: state.ID, error, setting: settingOf(state, runtime), followed: misfit?.followed };
+    if (await endIfInterrupted(broken, await storedWreck(state, stored, lease, runtime), lease, runtime)) return;
+    if (misfit) lease.unsaved = { rescue: misfit.rescue };
+    throw misfit?.error ?? error;
+  });
+  await activation?.run(skewMs);
+}
+
+/** @throws the refusal of the rewind, unless an interruption ends the run */
+async function rewind(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<void> {
+  const misfit = data.threw && (await misfitAfterBug({ state, data, lease, runtime }));
+  if (misfit) throw misfit;
+  const outcome = await completeRewind(state, data, lease, runtime);
+  if (!("refusal" in outcome)) return lease.store(outcome);
+  const { refusal: error, mayOwe } = outcome;
+  const wreck = await storedWreck(state, data, lease, runtime);
+  const broken = { id: state.ID, error, setting: settingOf(state, runtime) };
+  if (!(await endIfInterrupted(broken, wreck && { ...wreck, mayOwe }, lease, runtime))) throw error;
+}
+
+/**
+ * Restores the run and its code. Undefined if the run is committed before its code gets anything new, as when it waits
+ * for a limit.
+ */
+async function prepare(
+  state: StateOut,
+  data: StoredData,
+  lease: LeaseHandle,
+  runtime: Runtime,
+): Promise<Activation | void> {
+  if (data.gaps) return rewind(state, data, lease, runtime);
+  const reopened = data.threw && (await reopenedSteps({ state, data, lease, runtime }));
+  if (reopened) return lease.store(reopened);
+  const admitted = await admission(state, data, lease, runtime);
+  if (admitted === undefined) return;
+  const life = `${restoreOf(lease.client)} ${state.CreatedAt} ${admitted.data.seed}`;
+  const outbox = await openOutbox(state.ID, admitted.data, lease);
+  const runner = runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, lease, runtime));
+  runtime.shareValues(lease, runner);
+  // A run without a version has got one now.
+  if (data.version === "") lease.subject = subjectOf(state.ID, runner.run.origin.workflow.version);
+  return new Activation({ outbox, life, ...admitted }, runner, lease, runtime);
+}
+
+/** What a request needs to know of the state. */
+function settingOf({ Labels = {}, Callback }: StateOut, { codecs }: Runtime): Setting {
+  return { isEncoded: codecs.length > 0, labels: Labels, callback: Callback };
+}
+
+/** The most characters of the reason in the error of a lost attempt. */
+const whyLengthMax = 300;
+/** How long a worker that must leave a run tries to upload the results that it has. */
+const rescueMsMax = 5000;
+/** How long a run waits for the steps of broken code, and for a step of a branch that has lost. */
+const finishMsMax = 60_000;
+
+/** What the end of an attempt adds to a commit. */
+function storedOf({ result }: StepEnd): unknown {
+  return "value" in result ? result.value : undefined;
+}
+
+class Activation {
+  readonly #state: StateOut;
+  /** The data as it was delivered. */
+  readonly #data: StoredData;
+  readonly #life: string;
+  readonly #lease: LeaseHandle;
+  readonly #runtime: Runtime;
+  readonly #coding: Coding;
+  readonly #outbox: Outbox;
+  readonly #pacer: Pacer;
+  readonly #notices: Notices;
+  readonly #family: FamilyGuard;
+  /** After a refused commit, a new runner replaces this one. */
+  #runner: Runner;
+  /** Running steps by operation, the oldest first. */
+  readonly #steps = new Map<string, AbortController>();
+  /** For each held step that runs: the function that takes its time limit back. */
+  readonly #limits = new Map<string, () => void>();
+  /** Attempts whose end is not stored, by operation. */
+  readonly #begun = new Map<string, DueStep>();
+  /** Operations of the attempts that have ended since the last commit. */
+  readonly #ended: string[] = [];
+  /** The labels as they are stored. */
+  #labels: Labels;
+  /** What the session was told last. */
+  #hasOffers = false;
+
+  constructor(
+    admitted: Admitted & { readonly outbox: Outbox; readonly life: string },
+    runner: Runner,
+    lease: LeaseHandle,
+    runtime: Runtime,
+  ) {
+    this.#state = admitted.state;
+    this.#data = admitted.data;
+    this.#life = admitted.life;
+    this.#labels = admitted.state.Labels ?? {};
+    this.#outbox = admitted.outbox;
+    this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => lease.wake());
+    this.#notices = new Notices(admitted, runtime);
+    this.#family = new FamilyGuard(admitted.state, lease, runtime);
+    this.#runner = runner;
+    this.#lease = lease;
+    this.#runtime = runtime;
+    this.#coding = runtime.codingFor(lease, true);
+  }
+
+  async run(skewMs: number): Promise<void> {
+    const attempt = this.#state.Attempt ?? 1;
+    this.#runner.instance.attempt = attempt;
+    this.#runner.instance.mayLookAhead ??= true;
+    const { Results, LastDetails } = this.#state;
+    const returned = returnedIn(LastDetails);
+    const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
+    step(this.#runner.run, { kind: "stateDelivered", state: this.#state, skewMs });
+    try {
+      const misfit = this.#data.threw && !brokenBy(this.#runner.run) && (await misfitAfterBug(this.#delivered));
+      if (misfit) this.#runner.instance.turns.break(misfit);
+      this.#runner.refuseUnasked();
+      const results = await readResults(this.#runtime.codingFor(this.#lease), Results);
+      await this.#runner.deliver(results, { isDelivered: true, isRepeated: attempt > 1 || why !== undefined, why });
+      for (let hasWorked = false; ;) {
+        this.#lease.throwIfAborted();
+        for (let rewind = this.#runner.remedy(); rewind; rewind = this.#runner.remedy())
+          this.#runner = await this.#runner.rewind(rewind);
+        this.#abortInterrupted();
+        // A step that publishes all the time must not keep other steps and events waiting.
+        const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
+        hasWorked = ready.kind === "work";
+        if (ready.kind === "broken") throw await this.#leftFor(ready.error);
+        const guarding = this.#family.before(ready, this.#runner);
+        if (guarding) await guarding;
+        if (ready.kind === "work") await this.#work(ready.start);
+        else if ((await this.#store(ready.keepsLease)) && !ready.keepsLease) break;
+      }
+      this.#leave();
+    } catch (error) {
+      await this.#leaveWith(error);
+    } finally {
+      this.#abortSteps();
+      this.#pacer.taken();
+      this.#outbox.release();
+    }
+  }
+
+  get #delivered(): Delivered {
+    return { state: this.#state, data: this.#data, lease: this.#lease, runtime: this.#runtime };
+  }
+
+  /** Saves what the steps have done. @throws the error for the session, unless the run has been committed */
+  async #leaveWith(error: unknown): Promise<void> {
+    try {
+      if (isBreak(error)) await this.#finishSteps(error);
+      else await this.#takeEnded();
+    } finally {
+      this.#abortSteps();
+      this.#runner.close();
+    }
+    if (isSlctError(error, "lock_error", "not_found")) throw error;
+    const { run } = this.#runner;
+    const isUntouched = this.#begun.size === 0 && run.commits.turns === this.#data.turn;
+    const isMisfit = isBreak(error) && error.code === "journal_mismatch" && isUntouched;
+    const misfit = isMisfit ? await misfitOf(error, this.#delivered) : undefined;
+    if (isBreak(error) && (await this.#endIfInterrupted(error, misfit))) return;
+    const reopened = isSlctError(error, "bug") && isUntouched && (await reopenedLoop(run, error, this.#delivered));
+    if (reopened) return this.#lease.store(reopened);
+    const rescue = misfit ? misfit.rescue : await this.#rescue(error).catch(() => null);
+    this.#lease.unsaved = { ...this.#lease.unsaved, rescue };
+    throw this.#withPlace(misfit?.error ?? error);
+  }
+
+  #leftFor(error: SlctError): Promise<SlctError> {
+    return leftFor(error, this.#runner.run, { state: this.#state, lease: this.#lease, runtime: this.#runtime });
+  }
+
+  /**
+   * Adds the last line of the code to a refusal. The service refuses a whole commit and knows nothing of lines, but a
+   * worker in another language names one for each command.
+   */
+  #withPlace(error: unknown): unknown {
+    const { remote, turns } = this.#runner.instance;
+    if (!remote || !isLasting(error) || error.status === undefined) return error;
+    const { code, message, status, details } = error;
+    return new SlctError(code, `${message} (found ${turns.last})`, { status, details, cause: error });
+  }
+
+  get #hasOutput(): boolean {
+    return this.#pacer.isDue || this.#notices.isDue;
+  }
+
+  /** No commit stores the turn in which the code has broken, so that turn aborts no step. */
+  #abortInterrupted(): void {
+    if (brokenBy(this.#runner.run)) return;
+    for (const step of takeAborted(this.#runner.run)) {
+      this.#steps.get(step.op)?.abort(step.aborted);
+      if (step.isHeld && this.#steps.has(step.op) && !this.#limits.has(step.op)) this.#limitHeld(step);
+    }
+  }
+
+  /** A loser that ignores its signal must keep neither the lease nor the compensations waiting. */
+  #limitHeld({ op, aborted }: OpenStep): void {
+    const span = { t: Math.round(this.#runtime.clock.now()), ms: finishMsMax };
+    const end = { op, result: { thrown: aborted }, span, report: () => this.#lease.subject };
+    this.#limits.set(
+      op,
+      this.#whenTooLate(() => this.#lease.wake(end)),
+    );
+  }
+
+  /** @returns a function that takes the timer back */
+  #whenTooLate(run: () => void): () => void {
+    const { clock } = this.#runtime;
+    const stops = [clock.after(finishMsMax, run), clock.mayHang?.(this, () => true)];
+    return () => stops.forEach((stop) => stop?.());
+  }
+
+  #forgetStep(op: string): void {
+    this.#steps.delete(op);
+    this.#limits.get(op)?.();
+    this.#limits.delete(op);
+  }
+
+  /**
+   * Lets the running steps of broken code come to their end, and stores their outcomes while it waits for further ones.
+   * If the service has refused the run instead, this only takes the ends that have arrived.
+   */
+  async #finishSteps(error: SlctError): Promise<void> {
+    if (this.#steps.size === 0) return;
+    let isLate = brokenBy(this.#runner.run) === undefined;
+    if (!isLate) await pauseIfOffering(this.#runner.run, error, this.#lease, this.#runtime);
+    const stopTimer = this.#whenTooLate(() => {
+      isLate = true;
+      this.#lease.wake();
+    });
+    try {
+      for (let isStored = false; this.#steps.size > 0;) {
+        this.#abortIfInterrupted();
+        const event = await this.#lease.next(() => isLate || !isStored || this.#pacer.isDue);
+        if (event === undefined && isLate) return;
+        if (event === undefined) await this.#checkpointBroken(error);
+        else await this.#takeUnseen(event);
+        isStored = event === undefined;
+      }
+    } finally {
+      stopTimer();
+    }
+  }
+
+  /** Takes the ends of steps that have arrived while a commit was under way, so that the rescue has them. */
+  async #takeEnded(): Promise<void> {
+    for (let event; (event = this.#lease.ready(() => true));) if ("op" in event) await this.#takeUnseen(event);
+  }
+
+  /** The code cannot pass on the interruption of its run, so the worker aborts the steps that it would abort. */
+  #abortIfInterrupted(): void {
+    const { run } = this.#runner;
+    if (!run.unstored.results.some(({ Select }) => Select === cancelSelect)) return;
+    const reason = new Failure("the run is cancelled or has timed out", { code: "cancelled" });
+    for (const [op, controller] of this.#steps)
+      if (!this.#begun.get(op)?.step.branch.cancellation.isProtected) controller.abort(reason);
+  }
+
+  async #takeUnseen(event: Arrival): Promise<void> {
+    if (typeof event === "function") return event();
+    if (!("op" in event)) return brokenBy(this.#runner.run) && this.#take(event);
+    const { op, result, span, report } = event;
+    // The error of an aborted attempt is not that of its step.
+    const isKept = "value" in result || !this.#steps.get(op)?.signal.aborted;
+    this.#forgetStep(op);
+    const hasOutcome = isKept && this.#runner.keepEnd(op, result, span);
+    this.#pacer.ended(op, hasOutcome && "value" in result);
+    report(!hasOutcome, this.#runner);
+  }
+
+  /** The attempts that still run count as lost in this commit. The next one replaces it. */
+  async #checkpointBroken(error: SlctError): Promise<void> {
+    this.#pacer.taken();
+    const outgoing = this.#outbox.outgoing(this.#state.ID, (op) => (this.#steps.has(op) ? "running" : "waiting"));
+    const request = rescueOf(this.#runner.run, { ...this.#lossBy(error), outgoing });
+    try {
+      await this.#lease.store(await this.#patchOf(request), true);
+      this.#outbox.stored(outgoing, { withData: true });
+    } catch (refusal) {
+      // The last commit leaves out what the service does not take.
+      if (!isLasting(refusal)) throw refusal;
+      step(this.#runner.run, { kind: "notStored", error: refusal });
+    }
+  }
+
+  #abortSteps(): void {
+    for (const stop of this.#limits.values()) stop();
+    for (const controller of this.#steps.values())
+      controller.abort(new SlctError("lock_error", `this worker no longer holds run ${this.#state.ID}`));
+  }
+
+  async #endIfInterrupted(error: SlctError, misfit: Misfit | undefined): Promise<boolean> {
+    const { run } = this.#runner;
+    const state = this.#state;
+    // A run that does not fit a new version stays in its own.
+    const wreck = moveOf(run)
+      ? await storedWreck(state, this.#data, this.#lease, this.#runtime)
+      : wreckOf(run, this.#lossBy(error));
+    const children = wreck?.children ?? [];
+    const foreign = await foreignChildren(run, children, this.#lease, this.#runtime);
+    const setting = settingOf({ ...state, Labels: this.#labels }, this.#runtime);
+    return endIfInterrupted(
+      { id: state.ID, error, setting, followed: misfit?.followed },
+      wreck && { ...wreck, children: children.filter((id) => !foreign.has(id)) },
+      this.#lease,
+      this.#runtime,
+    );
+  }
+
+  #lossBy(error: unknown): Loss {
+    return {
+      begun: [...this.#begun.values()],
+      why: error === stopping ? "its worker has stopped" : shortened(firstLineOf(error), whyLengthMax),
+      outgoing: this.#outbox.outgoing(this.#state.ID, () => "waiting"),
+      sources: hasThrownBug(this.#runner.run) ? this.#runner.instance.sources.last : {},
+    };
+  }
+
+  /** The patch to store before the worker leaves the run: which steps have ended, and which attempts have begun. */
+  async #rescue(error: unknown): Promise<Patch | undefined> {
+    const { run } = this.#runner;
+    const { threw, followed } = run.stored.data;
+    if (this.#begun.size === 0 && (!hasThrownBug(run) || (threw && followed === undefined))) return undefined;
+    const request = rescueOf(run, this.#lossBy(error));
+    if (!this.#lease.signal.aborted) return this.#patchOf(request);
+    return patchOf(request, { ...this.#coding, options: { timeoutMs: rescueMsMax } });
+  }
+
+  /** Encodes a request. If results of steps depend on it, it outwaits a codec or a store of values that fails. */
+  async #patchOf(request: Request): Promise<Patch> {
+    const { clock, reports } = this.#runtime;
+    let endHang: (() => void) | undefined;
+    try {
+      for (let waits = 0; ; waits++) {
+        try {
+          return await patchOf(request, this.#coding);
+        } catch (error) {
+          this.#lease.throwIfAborted();
+          if (this.#begun.size === 0 || !mayPass(error)) throw error;
+          reports.kept(this.#lease.subject, error);
+        }
+        endHang ??= clock.mayHang?.(this, () => true);
+        await sleep(clock, commitBackoffMs(waits), this.#lease.signal);
+      }
+    } finally {
+      endHang?.();
+    }
+  }
+
+  /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
+  async #work(dues: readonly DueStep[]): Promise<void> {
+    const runner = this.#runner;
+    if (this.#hasOffers !== runner.run.open.offers.size > 0) {
+      this.#hasOffers = !this.#hasOffers;
+      this.#lease.send({ kind: "offers", hasOffers: this.#hasOffers });
+    }
+    const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
+    if (fresh.length > 0) await this.#lease.start(fresh.map(({ step }) => this.#stepOf(step)));
+    // A known result may abort a later step of the list, and that step is then never called.
+    for (const { step } of fresh) if (!this.#begun.has(step.op)) noteUncalled(runner.run, step);
+    for (const due of dues) {
+      if (due.known) await runner.endStep(due.step.op, due.known);
+      else this.#begin(due);
+    }
+    if (!runner.run.origin.workflow.task || !runner.instance.remote) this.#notices.begun();
+    if (isOver(runner.run) || mustStore(runner.run)) return;
+    // All that has arrived shares the next commit, as far as it fits. A result may cancel the run, and a step that the
+    // code has asked for before that begins all the same.
+    const isWanted = (one: Arrival) => {
+      if (isOver(runner.run)) return false;
+      // No step may begin while the code is ahead, because it may have forgotten that step by then.
+      if (runner.instance.remote?.isAhead) return true;
+      if (this.#outbox.isFull) return false;
+      if (typeof one === "function") return true;
+      return "op" in one ? fits(runner.run, storedOf(one)) : runner.run.open.due.size === 0 && fits(runner.run, one);
+    };
+    for (let event = await this.#lease.next(() => this.#hasOutput); event; event = this.#lease.ready(isWanted))
+      await this.#take(event);
+  }
+
+  async #take(event: Arrival): Promise<void> {
+    const runner = this.#runner;
+    if (typeof event === "function") {
+      this.#abortInterrupted();
+      event();
+    } else if ("op" in event) {
+      this.#forgetStep(event.op);
+      this.#ended.push(event.op);
+      this.#pacer.ended(event.op, "value" in event.result);
+      const isRetried = await runner.endStep(event.op, event.result, event.span, this.#lease.arrivedEnds());
+      this.#lease.subject = event.report(isRetried, runner);
+    } else {
+      await runner.deliver(await readResults(this.#coding, event));
+      this.#lease.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
+    }
+  }
+
+  #stepOf(step: OpenStep): Step {
+    const { run } = this.#runner;
+    const { codecs, history } = this.#runtime;
+    const isBesideLeased = this.#steps.size > 0 || leasedSteps(this.#state, run.stored.data).length > 0;
+    const isUnrecorded = needsRecord(run, step, isBesideLeased);
+    if (isUnrecorded) history.beganFirst(run.origin.workflow, firstStepOf(step));
+    return {
+      op: step.op,
+      name: `${this.#lease.subject.workflow} ${step.is}`,
+      begun: leaseStepOf(run, step, codecs.length > 0),
+      needsRecord: isUnrecorded,
+    };
+  }
+
+  #begin(due: DueStep): void {
+    const { step, attempt, lastDetails } = due;
+    // After a refused commit the code executes again, and asks again for the steps that still run.
+    if (this.#steps.has(step.op)) return;
+    const { LastDetails: last } = this.#state;
+    // These details are the last heartbeat of an attempt whose worker died. A failed attempt stores its details with
+    // its error instead.
+    const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
+    const report = (details: Json) => this.#lease.send({ kind: "heartbeat", op: step.op, details });
+    const controller = new AbortController();
+    const publish = this.#pacer.publishFor(
+      this.#outbox.begin({ op: step.op, name: step.name, attempt }),
+      () => controller.signal.aborted || this.#steps.get(step.op) !== controller,
+    );
+    const hold = (ms: number, limit: string | undefined) => {
+      this.#notices.hold(this.#runner.run, step.op, ms, limit);
+      this.#lease.wake();
+    };
+    const holdStep = (ms: number) => {
+      this.#notices.holdStep(this.#runner.run, step.op, ms);
+      this.#lease.wake();
+    };
+    const onBegun = () => {
+      this.#notices.begun();
+      this.#lease.wake();
+    };
+    const common = {
+      onBegun: this.#notices.awaitsBegin ? onBegun : undefined,
+      attempt,
+      publish,
+      hold,
+      holdStep,
+      look: (isForced: boolean) => this.#lease.look(isForced),
+      coding: this.#coding,
+      runner: this.#runner,
+      controller,
+      runtime: this.#runtime,
+      workflow: this.#lease.subject,
+    };
+    noteCalled(this.#runner.run, step);
+    this.#begun.set(step.op, due);
+    this.#steps.set(step.op, controller);
+    void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {
+      this.#lease.send({ kind: "stepEnded", op: step.op });
+      this.#lease.wake(end);
+    });
+  }
+
+  /** @returns false if the service has refused the commit, and the run has another one to offer */
+  async #store(keepsLease: boolean): Promise<boolean> {
+    const { run } = this.#runner;
+    if (run.unstored.bound.size > 0) await spareForeignChildren(run, this.#lease, this.#runtime);
+    if (!keepsLease && !isOver(run)) await pauseIfExhausted(run, this.#state, this.#lease, this.#runtime);
+    if (!keepsLease && lacksFollowed(run)) await noteFollowed(this.#runner);
+    const outgoing = this.#outgoing(keepsLease);
+    const isOnlyValues = keepsLease && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
+    if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
+    step(run, { kind: "committing" });
+    const notices = this.#notices.due(keepsLease);
+    const input = {
+      outgoing,
+      keepsLease,
+      notices,
+      labels: this.#labels,
+      ownedChildren: run.code.ownedChildren,
+      atEnd: this.#state.AtEnd,
+    };
+    const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#runtime), input));
+    for (const warning of commit.skipped ?? []) this.#runtime.warn(warning);
+    if (!(await this.#send(commit, keepsLease))) {
+      this.#pacer.hurry();
+      return false;
+    }
+    this.#labels = (commit.request.body.Labels as Labels | undefined) ?? this.#labels;
+    this.#notices.stored(notices);
+    for (const op of this.#ended.splice(0)) if (!this.#steps.has(op)) this.#begun.delete(op);
+    this.#runner.stored(commit);
+    this.#outbox.stored(outgoing, { withData: true });
+    return true;
+  }
+
+  #outgoing(keepsLease: boolean): Delivery {
+    const { open } = this.#runner.run;
+    this.#pacer.taken();
+    return this.#outbox.outgoing(this.#state.ID, (op) => {
+      if (!open.has(op)) return "ended";
+      return keepsLease && this.#steps.has(op) ? "running" : "waiting";
+    });
+  }
+
+  /**
+   * Stores published values and nothing else.
+   * @returns false if the service has refused them: a commit has the remedies
+   */
+  async #sendValues(outgoing: Delivery): Promise<boolean> {
+    try {
+      const patch = await this.#patchOf(plainRequestOf(outgoing.published));
+      await this.#lease.store(patch, true);
+    } catch (error) {
+      if (isLasting(error) || isSlctError(error, "closed")) return false;
+      throw error;
+    }
+    this.#outbox.stored(outgoing, { withData: false });
+    return true;
+  }
+
+  /** Sends a commit until the service has it, or a remedy has changed the run. */
+  async #send(commit: Commit, keepsLease: boolean): Promise<boolean> {
+    const refusal = commit.deadlock ?? (await this.#request(commit, keepsLease));
+    if (refusal === undefined) return true;
+    const next = await this.#apply(remedyFor(this.#runner.run, commit, refusal));
+    return next !== undefined && this.#send(next, keepsLease);
+  }
+
+  /** @returns why the service has refused the commit. @throws an error that is no refusal */
+  async #request(commit: Commit, keepsLease: boolean): Promise<Refusal | undefined> {
+    let patch: Patch = commit.request.body;
+    try {
+      patch = await this.#patchOf(commit.request);
+      const warning = sizeWarning(this.#state.ID, { commit, patch });
+      if (warning) this.#runtime.warn(...warning);
+      await ("result" in commit.data && !keepsLease ? this.#lease.end(patch) : this.#lease.store(patch, keepsLease));
+      return undefined;
+    } catch (thrown) {
+      const error = explained(thrown, { commit, patch });
+      step(this.#runner.run, { kind: "notStored", error });
+      const refusal = refusalIn(error, { commit, patch });
+      if (refusal?.kind === "started") return compareInputs(commit, this.#lease, this.#runtime);
+      if (refusal) return this.#completed(refusal);
+      const doubtful = doubtfulRefusal(error);
+      // The session counts how often the same commit meets an error that may pass.
+      if (doubtful) this.#lease.unsaved = { commit: progressFingerprint(this.#runner.run) };
+      throw doubtful ?? error;
+    }
+  }
+
+  /** Adds to a refusal what the interpreter cannot find out: the decoded result, or the buffer of the channel. */
+  async #completed(refusal: Refusal): Promise<Refusal> {
+    if (refusal.kind === "resolved") {
+      const [result = refusal.result] = await readResults(this.#coding, [refusal.result]);
+      return { ...refusal, result };
+    }
+    if (refusal.kind !== "exists") return refusal;
+    const channel = await this.#lease.client.getChannel(refusal.make.Chan);
+    return { ...refusal, buffer: channel.Buffer };
+  }
+
+  /** @returns the commit to send next, unless the run has changed */
+  async #apply(remedy: Remedy): Promise<Commit | undefined> {
+    switch (remedy.kind) {
+      case "pause":
+        throw remedy.error;
+      case "keepNothing":
+      case "joinPartialCommits":
+        return void step(this.#runner.run, remedy);
+      case "rewind":
+        if (remedy.taken) this.#lease.send({ kind: "delivered", selects: [remedy.taken] });
+        this.#runner = await this.#runner.rewind(remedy.rewind);
+        return undefined;
+      case "keepSelect":
+        step(this.#runner.run, remedy);
+        if (outcomeOf(this.#runner.run)) await this.#runner.deliver([remedy.result]);
+        return remedy.commit;
+      case "resend":
+        return remedy.commit;
+    }
+  }
+
+  #leave(): void {
+    const { client, subject } = this.#lease;
+    const { run } = this.#runner;
+    const outcome = outcomeOf(run);
+    if (client) this.#runtime.evictEnded(client);
+    warnOfOriginals(this.#state, this.#runner, this.#lease, this.#runtime);
+    if (outcome === undefined) return this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
+    this.#runner.close();
+    this.#runtime.reports.ended(subject, {
+      outcome,
+      hasFailed: hasFailed(run),
+      owed: run.ending.owed && { ...run.ending.owed, ...(run.ending.keeps !== "all" && { isFinal: true }) },
+    });
+  }
+}

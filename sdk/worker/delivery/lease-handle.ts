@@ -1,0 +1,138 @@
+/**
+ * Connects the execution of one run to its session, and turns the session's effects into promises. It decides nothing.
+ */
+import type { PutAnswerOut, ResultOut, StateOut } from "../../../protocol/http/responses.js";
+import type { Client } from "../../client.js";
+import type { Patch, Unsaved, RunEffect, RunEvent, Step } from "../../session/types.js";
+import type { StepEnd } from "./attempt.js";
+import { subjectOf, type Subject } from "../telemetry/logger.js";
+
+/**
+ * What arrives while steps run: the end of a step, or new results. A function continues a step that has waited until
+ * the code has the arrivals before it.
+ */
+export type Arrival = StepEnd | readonly ResultOut[] | (() => void);
+
+export class LeaseHandle {
+  /** What log lines say about the run. The version is added when the run's data is read. */
+  subject: Subject;
+  /** The client for reads. */
+  readonly client: Client;
+  /** What the session should save when the execution throws. Set it before throwing. */
+  unsaved: Unsaved = {};
+  /** What the response to the last store has said of the runs that it has started. */
+  response: Pick<PutAnswerOut, "Spawned"> = {};
+  readonly send: (event: RunEvent) => void;
+  readonly #controller = new AbortController();
+  #isAborted = false;
+  readonly #arrivals: Arrival[] = [];
+  readonly #looking: (() => void)[] = [];
+  /** Settles the request that is open. The execution has at most one at a time. */
+  #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(state: StateOut, client: Client, send: LeaseHandle["send"]) {
+    this.subject = subjectOf(state.ID);
+    this.client = client;
+    this.send = send;
+  }
+
+  /** Aborts when the lease is lost, or the worker stops. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Throws the reason of `signal`. It reads `signal` only after an abort, because a signal is slow to make. */
+  throwIfAborted(): void {
+    if (this.#isAborted) this.signal.throwIfAborted();
+  }
+
+  /**
+   * Stores a change. Without `keepsLease`, this is the final commit.
+   * @throws the refusal; the reason of `signal`
+   */
+  async store(patch: Patch, keepsLease = false): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLease });
+  }
+
+  /** Stores the end of the run. @throws as {@link store} */
+  async end(patch: Patch): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLease: false, next: "never" });
+  }
+
+  /** Resolves when these steps may begin. @throws the reason of `signal` */
+  start(steps: readonly Step[]): Promise<unknown> {
+    return this.#ask({ kind: "due", steps });
+  }
+
+  /** Resolves when the run has got the results that a `look` of the session has found. */
+  look(isForced: boolean): Promise<void> {
+    return new Promise((resolve) => {
+      this.#looking.push(resolve);
+      this.send({ kind: "look", isForced });
+    });
+  }
+
+  /**
+   * Waits for the next arrival. Undefined if nothing has arrived, and `hasOther` says that there is other work.
+   * @throws the reason of `signal`
+   */
+  async next(hasOther: () => boolean): Promise<Arrival | undefined> {
+    for (;;) {
+      this.throwIfAborted();
+      const arrival = this.#arrivals.shift();
+      if (arrival !== undefined || hasOther()) return arrival;
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+
+  /** Takes the next arrival if it is there already, and `isWanted`. */
+  ready(isWanted: (arrival: Arrival) => boolean): Arrival | undefined {
+    const [arrival] = this.#arrivals;
+    return arrival !== undefined && isWanted(arrival) ? this.#arrivals.shift() : undefined;
+  }
+
+  /** The ends of steps that {@link ready} would give next. */
+  *arrivedEnds(): Iterable<StepEnd> {
+    for (const arrival of this.#arrivals) {
+      if (typeof arrival === "function" || !("op" in arrival)) return;
+      yield arrival;
+    }
+  }
+
+  /** Wakes {@link next}. Without an arrival, `next` asks `hasOther` again. */
+  wake(arrival?: Arrival): void {
+    if (arrival) this.#arrivals.push(arrival);
+    this.#wake?.();
+  }
+
+  take(effect: Exclude<RunEffect, { kind: "open" | "forget" }>): void {
+    switch (effect.kind) {
+      case "startSteps":
+        return this.#reply?.resolve();
+      case "stored":
+        this.response = effect.response;
+        return this.#reply?.resolve();
+      case "refused":
+        return this.#reply?.reject(effect.error);
+      case "results":
+        return this.wake(effect.results);
+      case "looked":
+        this.#arrivals.push(...this.#looking.splice(0));
+        return this.wake();
+      case "abort":
+        this.#isAborted = true;
+        this.#controller.abort(effect.error);
+        this.#reply?.reject(effect.error);
+        return this.wake();
+    }
+  }
+
+  #ask(event: RunEvent): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.throwIfAborted();
+      this.#reply = { resolve, reject };
+      this.send(event);
+    });
+  }
+}

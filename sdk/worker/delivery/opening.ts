@@ -1,0 +1,163 @@
+/**
+ * Finds the code for a stored run, and restores the run from its journal.
+ */
+import { newestVersion } from "../../../protocol/frozen/versions.js";
+import { hasUnfinishedRepair } from "../../../migrations/runs/leftovers.js";
+import { bugInMove } from "../../../runs/format/pauses.js";
+import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../../interpreter/for-worker.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
+import { labelOfBodies } from "../../../runs/format/operation.js";
+import { writeShared } from "../../values/codecs/coding.js";
+import { SlctError, ignoring } from "../../values/errors.js";
+import { cancelSelect, resultChannel } from "../../../protocol/frozen/names.js";
+import { ownChannels } from "../../../protocol/names.js";
+import { lastRepair } from "../../client/runs/last-repair.js";
+import { returnedIn, type DoneData, type StoredData } from "../../../runs/format/run.js";
+import { awaitedStartAt } from "../../../runs/format/start.js";
+import { factsOf, readRun } from "../../../runs/format/format.js";
+import { Runner } from "../../workflow/replay/runner.js";
+import type { Settings } from "../../workflow/replay/settings.js";
+import type { LeaseHandle } from "./lease-handle.js";
+import { readJournal } from "./journals.js";
+import type { Found } from "../registry.js";
+import { subjectOf } from "../telemetry/logger.js";
+import { repairedRuns } from "../repairs/repaired-runs.js";
+import type { Runtime } from "../runtime.js";
+
+/**
+ * How long a run that does not fit a new version waits
+ * for a worker with its own version. Then the task fails, and the run is paused.
+ */
+const deploymentMs = 5 * 60_000;
+
+export async function open(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<Runner> {
+  const options = await settingsFor(state, data, lease, runtime);
+  const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
+  if (options.workflow.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
+  runner.close();
+  const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
+  const risk = `If this version begins with another step, that one gets its idempotency key`;
+  const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
+  const error = new SlctError("journal_mismatch", `${why}. ${risk}. ${advice}`, { details: { Op: "1" } });
+  throw await leftFor(error, runner.run, { state, lease, runtime });
+}
+
+/**
+ * Whether the run moves to a new version although a dead worker may have begun its first step, which needs no write:
+ * see sdk/interpreter/steps/keys.ts. The SDK's own workflows are safe, because their versions begin alike.
+ */
+function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
+  const { id, migrating, workflow, data, mayHaveBegun } = origin;
+  const isOwn = isBuiltIn(workflow) || workflow.hasNoSteps || id.startsWith("slct.");
+  return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
+}
+
+interface Held {
+  readonly state: StateOut;
+  readonly lease: LeaseHandle;
+  readonly runtime: Runtime;
+}
+
+/** An operator resumes a run after starting a worker with its version, so that worker must get its chance. */
+async function wasJustResumed({ state, lease, runtime }: Held): Promise<boolean> {
+  const last = await lastRepair(lease.client, state, { signal: lease.signal });
+  return last?.what === "resume" && runtime.clock.now() - last.t < deploymentMs;
+}
+
+/**
+ * The error with which a worker leaves a broken run. A run that does not fit a new version is not paused at once: it
+ * first waits for a worker with its own version.
+ */
+export async function leftFor(error: SlctError, run: Run, held: Held): Promise<SlctError> {
+  const { migrating, workflow, data } = run.origin;
+  if (migrating === undefined || run.commits.turns > data.turn) return error;
+  if (error.code === "bug")
+    return new SlctError("bug", bugInMove(error.message, workflow.version), { cause: error.cause });
+  if (error.code !== "journal_mismatch") return error;
+  const why = error.message.replace(/\. Give changed code a new version$/, "");
+  const mayWait = isNew(held.state, held.runtime) || (await wasJustResumed(held));
+  const code = mayWait ? "unknown_process" : error.code;
+  return new SlctError(code, `the run cannot move to version ${workflow.version}: ${why}`, { details: error.details });
+}
+
+/**
+ * The final commit for a run that was delivered although it has ended. It closes the result channel again if a repair
+ * has opened that and then died.
+ */
+export async function endedAgain(state: StateOut, data: DoneData, lease: LeaseHandle, runtime: Runtime) {
+  const { client } = lease;
+  const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
+  if (!hasUnfinishedRepair(state)) return { Cancel, Failed: data.failed };
+  const Chan = resultChannel(state.ID);
+  const isOpen = !(await client.getChannel(Chan).catch(ignoring("not_found")))?.Closed;
+  const Close = isOpen ? [{ Chan, Value: await writeShared(runtime.codingFor(lease), data.result) }] : [];
+  return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
+}
+
+export async function settingsFor(
+  state: StateOut,
+  data: StoredData,
+  lease: LeaseHandle,
+  runtime: Runtime,
+): Promise<Settings> {
+  const { client } = lease;
+  const journal = factsOf(data).isApart ? await readJournal(state, client, runtime.codingFor(lease)) : [];
+  const found = runtime.registry.find(readRun(data, journal));
+  // The run may stay in memory, and replay under a later lease.
+  const reader = { client, subject: lease.subject };
+  const lack = found.workflow.lacks?.(found.data.input);
+  if (lack !== undefined && !state.Results.some(({ Select }) => Select === cancelSelect))
+    throw new SlctError("unknown_process", lack);
+  return {
+    log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
+    onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
+    namespace: client.namespace,
+    mayGuard: (client.clusterVersion ?? 0) >= newestVersion,
+    hasState: client.hasState.bind(client),
+    repairedRuns: (prefix) => repairedRuns(client, prefix),
+    openShelf: () => runtime.codingFor(reader).shelf,
+    firstSteps: runtime.history.firstStepsOf(found.workflow),
+    ...originOf(state, found),
+    ...runtime.surroundings,
+  };
+}
+
+/** Whether a worker has died with the run since its last final commit. */
+export function hasWorkerDied({ Attempt = 1, LastDetails }: StateOut): boolean {
+  return Attempt > 1 || returnedIn(LastDetails)?.workerDied === true;
+}
+
+export function originOf(state: StateOut, { workflow, data, migratedFrom, isPinned }: Found) {
+  const { ID: id, Vars: vars = {}, Selects, LastDetails } = state;
+  const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
+  const isMigrated = migratedFrom !== undefined;
+  const returned = returnedIn(LastDetails);
+  const hasDied = hasWorkerDied(state);
+  // A task has the same one step in every version, so nothing else can take its key.
+  const begun = workflow.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
+  const attempts = (begun?.steps.size ?? 0) + (data.ended?.length ?? 0) + Object.keys(data.retries ?? {}).length;
+  const isAhead = hasDied || attempts > 0 || (returned?.lostAttempts ?? data.interrupted) !== undefined;
+  const from = data.gaps?.version ?? migratedFrom;
+  return {
+    id,
+    workflow,
+    startAt: awaitedStartAt(Selects),
+    data,
+    vars,
+    registered,
+    selects: Selects,
+    migrating: isMigrated ? Selects : undefined,
+    move: from === undefined ? undefined : { from, isAhead },
+    mayHaveBegun: begun,
+    isPinned,
+    keep: workflow.keepOf?.(data.input),
+  };
+}
+
+/**
+ * Whether the run became ready only a short time ago. During a deployment, another worker may have the code that this
+ * one lacks.
+ */
+function isNew({ Results, UpdatedAt }: StateOut, { clock }: Runtime): boolean {
+  return clock.now() - (Results.at(-1)?.At ?? UpdatedAt) < deploymentMs;
+}

@@ -1,0 +1,119 @@
+/**
+ * Admits a run before its code begins: computes what it needs of its limits, and stores what runs/rules/take-limits.ts
+ * decides.
+ */
+import { admit, wakeOf, type Admitted, type Arrival } from "../../../runs/rules/take-limits.js";
+import { reasons } from "../../../runs/rules/task-needs.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.js";
+import { fieldsIn, needsOf, withStopped } from "../../../protocol/definitions.js";
+import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { factsOf, readData } from "../../../runs/format/format.js";
+import { isHidden, isReference } from "../../../protocol/large-values.js";
+import { withTimeoutOfDefinition } from "../../../runs/rules/rewind/data.js";
+import { taskOf, type StoredData } from "../../../runs/format/run.js";
+import { startNow } from "../../../runs/format/start.js";
+import type { Demand } from "../../workflow/limits.js";
+import { bugOf } from "../../workflow/replay/thrown.js";
+import { write, type Coding } from "../../values/codecs/coding.js";
+import { isSlctError, SlctError } from "../../values/errors.js";
+import { inputOf } from "../../values/stored/json.js";
+import { optionsOf } from "../../values/start.js";
+import type { LeaseHandle } from "./lease-handle.js";
+import type { Found } from "../registry.js";
+import type { Runtime } from "../runtime.js";
+
+/**
+ * @returns undefined if the run waits. Otherwise its code may run, with the input as the limits have seen it
+ * @throws SlctError `bug`, `unknown_process`
+ */
+export async function admission(
+  state: StateOut,
+  stored: StoredData,
+  lease: LeaseHandle,
+  runtime: Runtime,
+): Promise<Admitted | undefined> {
+  const mayDiffer =
+    runtime.declarations.limited.length > 0 ||
+    stored.defaults !== undefined ||
+    factsOf(stored).isUnpinned ||
+    isMovedUnstarted(stored, runtime);
+  const hosted = runtime.registry.hostedTask(stored);
+  const isDue =
+    wakeOf(state, stored) !== undefined && (hosted || (await runtime.declarations.isOverruled()) || mayDiffer);
+  const leave = (why: string) => new SlctError("unknown_process", `the activity ${hosted?.input.activity} ${why}.`);
+  const read = () =>
+    hosted?.queue.limitsOf({ input: hosted.input, data: stored }, lease.client) ?? definedFor(stored, lease, runtime);
+  const defined = isDue ? await read() : { needs: [] };
+  if (defined === undefined) throw leave(reasons.code);
+  const decision = admit({ state, data: stored, ...defined });
+  if (decision.kind === "admitted") {
+    if (hosted && !state.Results.some(({ Select }) => Select === cancelSelect))
+      await hosted.queue.prepare(state.ID, hosted.input, lease);
+    return decision;
+  }
+  const { patch, data } = decision;
+  try {
+    await lease.store(data ? { ...patch, Data: await write(runtime.codingFor(lease), data) } : patch);
+  } catch (error) {
+    if (hosted && isSlctError(error, "forbidden")) throw leave(reasons.token);
+    // The run was interrupted before it got its timeout.
+    if (!isSlctError(error, "already_resolved")) throw error;
+    await lease.store({ Add: [startNow] });
+  }
+  return undefined;
+}
+
+async function definedFor(stored: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<Omit<Arrival, "state">> {
+  const accepted = await runtime.registry.acceptForLimits(stored);
+  // The code fails a run with a wrong input.
+  if (accepted === undefined) return { data: stored, needs: [] };
+  const found = runtime.registry.find(readData(accepted));
+  const { workflow } = found;
+  const definition = workflow.task ? workflow.activityNamed?.(taskOf(accepted)?.activity ?? "") : workflow;
+  const task = workflow.task ? taskOf(accepted) : undefined;
+  const name = task ? { Activity: task.activity } : { Version: workflow.version };
+  const overruling = await runtime.declarations.overruling(lease.client, { Type: workflow.name, ...name });
+  const Limits = workflow.limits?.declared?.map(({ defined }) => defined) ?? [];
+  const fields = workflow.isHosted ? [...fieldsIn({ Limits }), ...(overruling ? fieldsIn(overruling) : [])] : [];
+  const data = await withFields(found, fields, runtime.codingFor(lease));
+  const own = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
+  const input = task ? task.input : data.input;
+  const needs = overruling ? (needsOf(overruling, input, own) ?? withStopped(own, overruling, input)) : own;
+  // The timeout of the earlier version stays until the final commit replaces it.
+  const timed = isMovedUnstarted(stored, runtime) && { defaults: withTimeoutOfDefinition(accepted, true).defaults };
+  return { data: { ...accepted, ...timed }, needs, options: definition && optionsOf(definition) };
+}
+
+/**
+ * Whether the run has not begun, and `migrate` moves it to another version. This happens to each run of a schedule that
+ * still names an earlier version.
+ */
+function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
+  const { process: name, version, turn, task } = readData(stored);
+  const code = turn === 0 && !task && version !== "" ? registry.codeFor({ name, version }) : undefined;
+  return code !== undefined && code.version !== version;
+}
+
+/** A host does not read a large or encoded input, but limits read its fields. */
+async function withFields(
+  { workflow, data }: Found,
+  fields: readonly string[],
+  coding: Coding,
+): Promise<Found["data"]> {
+  const { input } = data;
+  if (fields.length === 0) return data;
+  if (workflow.fieldsOf && isHidden(input)) return { ...data, input: await workflow.fieldsOf(input, fields) };
+  if (!isReference(input)) return data;
+  return { ...data, input: (await coding.store?.fields(input, fields, coding)) ?? input };
+}
+
+/** @throws SlctError `bug` if the function for a key or a weight throws */
+export function demandsOf({ workflow, data }: Found, { warn }: Runtime): readonly Demand[] {
+  try {
+    const demands = workflow.limits?.(inputOf(data) as Json) ?? [];
+    for (const warning of demands.flatMap(({ warnings }) => warnings)) warn(warning);
+    return demands;
+  } catch (error) {
+    throw bugOf(error);
+  }
+}

@@ -1,0 +1,314 @@
+/**
+ * The turns of a run: in each, its code gets one answer and runs until it waits again. Only then may it ask for
+ * operations.
+ *
+ * The code may await only its own operations. So everything that follows from one answer is done when the queue of
+ * microtasks is empty. With setImmediate (Node, Bun, Deno), nothing else runs between two callbacks that are queued
+ * together. The guard depends on that, so it works only there (sdk/workflow/guard/guard.ts).
+ *
+ * Code that awaits anything else continues after the turn has ended, and that pauses the run. If it has no open operation,
+ * this shows at once. Otherwise it shows when the code asks between two turns. Without the guard, a turn is extended for a
+ * limited time instead.
+ */
+import {
+  brokenBy,
+  enterCode,
+  isOver,
+  isUnchecked,
+  leaveCode,
+  step,
+  type Mismatch,
+  type Open,
+  type Run,
+} from "../../interpreter/for-code.js";
+import type { Completion } from "../../../runs/format/run.js";
+import { SlctError, writeError } from "../../values/errors.js";
+import { readable } from "../../values/frames.js";
+import { leaveCall } from "../guard/async-calls.js";
+import { Bodies } from "./bodies.js";
+import { currentBody, inBody, unwatched } from "./body.js";
+import { guardOf } from "./chance.js";
+import { catchEscapes, type Escapes } from "../guard/escapes.js";
+import { startWatching, stopWatching, type Guard } from "../guard/guard.js";
+import { watchRaces, type TurnRaces } from "../guard/races.js";
+import type { Settings } from "./settings.js";
+import { callSite, sourceLineOf, stepSite, type Site } from "../guard/sites.js";
+import { bugOf } from "./thrown.js";
+
+/** This is the real timer, because tests may replace the global one later. */
+const setTimer = setTimeout;
+/** The rejected promises of which the program has not been told. */
+const caught = new WeakSet<object>();
+
+const raceText =
+  "Promise.race and Promise.any take only operations of p, because a function that loses would continue. Use p.select, with p.go around a function";
+
+interface Refusing {
+  /** The line of the code. Default: the line that executes now. */
+  readonly place?: string;
+  /** The journal has this use. Default: this turn is a replay. */
+  readonly isRecorded?: boolean | undefined;
+  readonly code?: "not_durable" | "too_large";
+}
+
+export class Turns {
+  /** The operations that were open when a compensation began a `Promise.race` or a `Promise.any`. */
+  readonly racers = new WeakSet<Open>();
+  /** The errors during the compensations that nothing has caught so far, by their promise or branch. */
+  readonly uncaught = new Map<object, unknown>();
+  readonly bodies: Bodies;
+  readonly #guard: Guard | undefined;
+  readonly #run: Run;
+  readonly #settings: Settings;
+  #mayAsk = false;
+  #last: { readonly label: string; readonly stack: Site } | undefined;
+  #onActivity: () => void = () => undefined;
+  /** Work that the code waits for between two turns. It gives the function that begins the next turn. */
+  #between: (() => Promise<() => void>) | undefined;
+  /** Resolves the promise of {@link afterTurn}. */
+  #onTurnEnd: (() => void) | undefined;
+  /** The promise of {@link afterTurn} is resolved, and what follows from that still executes. */
+  #isTurnEnding = false;
+
+  readonly #escapes: Escapes = {
+    rejected: (promise, reason, body) => {
+      caught.add(promise);
+      if (this.#run.phase.is === "compensating") this.uncaught.set(promise, reason);
+      if (body) this.bodies.rejected(promise, readable(reason), body);
+      // I/O fails between two turns, and the run may have no further turn.
+      if (this.#mayAsk) return;
+      const { id, workflow, warn } = this.#settings;
+      const text = `I/O outside of a step has failed: ${writeError(readable(reason)).message}`;
+      warn(`run ${id}: ${text}`, `${workflow.name} ${text}`);
+      if (!isOver(this.#run)) this.bodies.checkRejections();
+    },
+    handled: (promise) => {
+      this.uncaught.delete(promise);
+      this.bodies.handled(promise);
+      return caught.has(promise);
+    },
+    threw: (error) => void this.break(bugOf(readable(error))),
+  };
+
+  constructor(run: Run, settings: Settings) {
+    this.#run = run;
+    this.#settings = settings;
+    this.bodies = new Bodies(run, this);
+    this.#guard = settings.isGuarded ? guardOf(run, (why) => this.refuse(why)) : undefined;
+  }
+
+  async run(begin: () => void): Promise<void> {
+    this.#mayAsk = true;
+    const { hasRaced } = await this.#execute(begin);
+    if (hasRaced && this.#run.phase.is === "compensating")
+      for (const open of this.#run.open.values()) this.racers.add(open);
+    while (this.#onTurnEnd === undefined && this.#awaitsOther) await this.#waitForOther();
+    // Code in another program has had its turn only when its commands have come.
+    const isUnanswered = this.#settings.workflow.isHosted && this.#between !== undefined;
+    const onTurnEnd = isUnanswered ? undefined : this.#onTurnEnd;
+    if (onTurnEnd) this.#onTurnEnd = undefined;
+    this.#isTurnEnding = true;
+    if (onTurnEnd && !isOver(this.#run)) await this.#execute(onTurnEnd);
+    this.#isTurnEnding = false;
+    while (onTurnEnd && this.#awaitsOther) await this.#waitForOther();
+    this.#mayAsk = false;
+    this.bodies.checkRejections();
+  }
+
+  async #execute(begin: () => void): Promise<TurnRaces> {
+    const enter = () => {
+      enterCode(this.#run);
+      inBody(this.#settings.workflow.isHosted ? undefined : this.bodies.main, begin);
+    };
+    const races = await turn(enter, this.#escapes, { guard: this.#guard, isHosted: this.#settings.workflow.isHosted });
+    leaveCode(this.#run);
+    const [site] = races.functions.values();
+    if (site) this.refuse(raceText, { place: sourceLineOf(site) });
+    return races;
+  }
+
+  /**
+   * Resolves when the rest of the code has had this turn, so that it waits again. A call right after that waits for the
+   * end of the next turn.
+   */
+  afterTurn(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onTurnEnd = resolve;
+      this.#onActivity();
+    });
+  }
+
+  /** Like {@link afterTurn}, but it never waits for the next turn, which may not come. */
+  afterThisTurn(): Promise<void> {
+    return this.#isTurnEnding ? Promise.resolve() : this.afterTurn();
+  }
+
+  /**
+   * Runs `work` between this turn and the next, where it may wait for anything. Nothing else reaches the code
+   * meanwhile.
+   */
+  between<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#between = () =>
+        work().then(
+          (value) => () => resolve(value),
+          (error: Error) => () => reject(error),
+        );
+    });
+  }
+
+  /**
+   * Starts the work that the last turn has left to {@link between}. It gives the function that begins the next turn.
+   */
+  takeBetween(): Promise<() => void> | undefined {
+    const work = this.#between;
+    this.#between = undefined;
+    return work?.();
+  }
+
+  /**
+   * Checks that the code may ask for an operation now.
+   * @throws SlctError `not_durable` outside of a turn; the error that has broken the run
+   */
+  admit(label: string, stepCode?: unknown): void {
+    this.bodies.refuseIfLate(label);
+    if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the run has ended`);
+    const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.workflow, label, stepCode) : callSite();
+    if (!this.#mayAsk) {
+      const when = `in a step, or after awaiting something that is not p's (${sourceLineOf(stack)})`;
+      throw this.break(new SlctError("not_durable", `run ${this.#settings.id}: ${label} was asked for ${when}`));
+    }
+    this.#last = { label, stack };
+    this.#onActivity();
+  }
+
+  end(outcome: Completion): void {
+    step(this.#run, { kind: "ended", outcome });
+    this.#onActivity();
+  }
+
+  break(error: SlctError): SlctError {
+    if (brokenBy(this.#run) === undefined) unwatched(() => this.#settings.onBroken?.(error));
+    step(this.#run, { kind: "broken", error });
+    this.#onActivity();
+    return error;
+  }
+
+  /**
+   * Pauses the run for a use that would lose or repeat work. The code cannot catch that. Work that a worker
+   * without this check has recorded replays as it was.
+   * @returns the error that has broken the run, or undefined if the use passes
+   */
+  refuse(why: string, how: Refusing = {}): SlctError | undefined {
+    const { place = sourceLineOf(callSite()), isRecorded = this.#run.isReplay, code = "not_durable" } = how;
+    const error = new SlctError(code, `${why} (${place})`);
+    if (!isRecorded || !isUnchecked(this.#run, (currentBody() ?? this.bodies.main).scope)) return this.break(error);
+    this.#settings.onUnchecked?.(error.message);
+    return undefined;
+  }
+
+  /** Breaks the run, with a message that names both sides and the line of the code. */
+  mismatch({ op, recorded, asked }: Mismatch): SlctError {
+    const what = asked === undefined ? "did not ask for anything there" : `now asks for "${asked}"`;
+    const Place = asked === undefined ? this.last : sourceLineOf(callSite());
+    const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
+    const message = `run ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
+    const details = { Op: op, Recorded: recorded, ...(asked !== undefined && { Asked: asked }), Place };
+    return this.break(new SlctError("journal_mismatch", message, { details }));
+  }
+
+  /** Where the code has asked for its last operation. */
+  get lastSite(): Site {
+    return this.#last?.stack ?? {};
+  }
+
+  /** The last operation that the code asked for, for messages. */
+  get last(): string {
+    if (this.#last === undefined) return "at its begin";
+    return `after "${this.#last.label}", ${sourceLineOf(this.#last.stack)}`;
+  }
+
+  /** Whether the code runs and has no open operation, so that it must be awaiting something else. */
+  get #awaitsOther(): boolean {
+    const { phase, open } = this.#run;
+    const runs = phase.is === "running" || phase.is === "compensating" || phase.is === "compensatingWithBranches";
+    return runs && open.size === 0 && this.#between === undefined && !this.bodies.isFinishing;
+  }
+
+  async #waitForOther(): Promise<void> {
+    const { id, workflow, foreignMs } = this.#settings;
+    if (workflow.isHosted) {
+      const stuck = `run ${id} waits for something that is no step, select or timer, so it can never continue`;
+      return void this.break(new SlctError("not_durable", `${stuck} (${this.last})`));
+    }
+    const why =
+      "the code awaits something that is no operation of p, which every replay would repeat: wrap it in p.step";
+    if (this.#guard && this.refuse(why, { place: this.last })) return;
+    const moved = await new Promise<boolean>((resolve) => {
+      const timer = setTimer(() => resolve(false), foreignMs);
+      this.#onActivity = () => {
+        clearTimeout(timer);
+        resolve(true);
+      };
+    });
+    this.#onActivity = () => undefined;
+    if (!moved) {
+      const awaited = `run ${id} awaited something for ${foreignMs} ms that is no operation of p`;
+      this.break(new SlctError("not_durable", `${awaited}: wrap it in p.step (${this.last})`));
+    }
+    await microtasksDone();
+  }
+}
+
+const immediate: ((run: () => void) => void) | undefined = (globalThis as { setImmediate?: (run: () => void) => void })
+  .setImmediate;
+const queueTask = immediate ?? messageTask();
+
+/** Runs `begin` and everything that follows from it. */
+async function turn(
+  begin: () => void,
+  escapes: Escapes,
+  { guard, isHosted }: { readonly guard: Guard | undefined; readonly isHosted: boolean | undefined },
+): Promise<TurnRaces> {
+  const races: TurnRaces = { hasRaced: false, functions: new Map() };
+  let releases: (() => void)[] = [];
+  let failure: { readonly error: unknown } | undefined;
+  await new Promise<void>((resolve) => {
+    queueTask(() => {
+      releases = [watchRaces(races)];
+      if (immediate) releases.push(catchEscapes(escapes, !isHosted));
+      if (immediate && guard) {
+        startWatching(guard);
+        releases.push(stopWatching);
+      }
+      leaveCall();
+      try {
+        begin();
+      } catch (error) {
+        failure = { error };
+      }
+    });
+    queueTask(() => {
+      for (const release of releases) release();
+      resolve();
+    });
+  });
+  if (failure) throw failure.error;
+  return races;
+}
+
+/** Resolves when the queue of microtasks is empty. */
+function microtasksDone(): Promise<void> {
+  return new Promise((resolve) => queueTask(resolve));
+}
+
+/** Queues tasks without the minimum delay of timers. */
+function messageTask(): (run: () => void) => void {
+  const { port1, port2 } = new MessageChannel();
+  const queue: (() => void)[] = [];
+  (port2 as { onmessage?: unknown }).onmessage = () => queue.shift()?.();
+  return (run) => {
+    queue.push(run);
+    port1.postMessage(null);
+  };
+}

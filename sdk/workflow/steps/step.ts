@@ -1,0 +1,35 @@
+/**
+ * The code of a step, and what the workflow gets when a step has ended.
+ */
+import type { Json } from "../../../protocol/http/responses.js";
+import { codeOf } from "../../values/errors.js";
+import { readAs } from "../../../runs/format/format.js";
+import type { JournalEntry } from "../../../runs/format/run.js";
+import { readLoopError, causedBy } from "../replay/thrown.js";
+import type { NotedStepOptions, StepContext } from "../context.js";
+import type { Values } from "../replay/values.js";
+
+export interface StepCode {
+  readonly run: (step: StepContext) => unknown;
+  readonly options: NotedStepOptions<never>;
+}
+
+export function isNeverRetried({ options }: StepCode, error: unknown): boolean {
+  const { never = [] } = options.retry ?? {};
+  if (typeof never === "function") return never(error);
+  const code = codeOf(error);
+  return code !== undefined && never.includes(code);
+}
+
+/** What the code gets when a step or a loop has ended. @throws Failure */
+export function valueOf(entry: JournalEntry, values: Values): Json | undefined {
+  const { result, error } = readAs(entry, "step", "loop") ?? {};
+  if (error) throw causedBy(readLoopError(error), entry.op);
+  return result ? (values.read(result) as Json | undefined) : null;
+}
+
+export function never<T>(): Promise<T> {
+  return new Promise(() => undefined);
+}
+
+export { pausesStep } from "../../interpreter/for-code.js";

@@ -1,0 +1,156 @@
+/**
+ * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the heartbeats.
+ */
+import { present } from "../../../../protocol/frozen/present.js";
+import { restoreOf } from "../../../../sdk/client/runs/access.js";
+import type { AnyDefinition } from "../../../../sdk/workflow/definition.js";
+import type { Level } from "../../../../sdk/workflow/log.js";
+import { isSlctError, SlctError } from "../../../../sdk/values/errors.js";
+import { assemble, type WorkerParts } from "../../../../sdk/worker/assemble.js";
+import type { Logger } from "../../../../sdk/worker/telemetry/logger.js";
+import { settingsOf } from "../../../../sdk/worker/options.js";
+import { Registry } from "../../../../sdk/worker/registry.js";
+import type { SessionRequests } from "../../../../sdk/worker/requests.js";
+import type { Connection } from "./connect.js";
+import { leasingWhileAlive } from "./leasing.js";
+import type { Link } from "./link.js";
+import type { Hello, Report } from "../protocol/messages.js";
+import { observerOf, reportLoad } from "./reports.js";
+import { withScheduler } from "../definitions.js";
+import { declareSchedules } from "../schedules.js";
+import { Strays } from "./strays.js";
+import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
+
+export interface ServingOptions extends Connection {
+  readonly worker: string;
+  readonly hello: Hello;
+  readonly link: Link;
+  readonly workflows: readonly AnyDefinition[];
+  /** Aborts at the end of the session. */
+  readonly signal: AbortSignal;
+  readonly log: (level: Level, text: string) => void;
+  readonly report: (report: Report) => void;
+  /** Is called when the worker has stopped, or when the service refuses its token. */
+  readonly onEnd: (refusal?: SlctError) => void;
+}
+
+/** The time limit of each request before the session's first line. The worker tries another host after 5 s. */
+const openingMsMax = 4000;
+/** After this time, the requests that the last host had left waiting have brought their runs. */
+const straysAfterMs = 1500;
+
+/**
+ * Checks what the worker may serve. @returns a function that begins the work
+ * @throws SlctError if the worker may not serve its workflows, or no node responds
+ */
+export async function prepare(options: ServingOptions): Promise<() => Serving> {
+  const { client, worker, signal } = options;
+  const limits = { signal, timeoutMs: openingMsMax };
+  const { names } = new Registry(options.workflows);
+  const leases = await leasesOf(client, { worker, names }, limits);
+  const needsScheduler = !options.hello.Activities && (await declareSchedules(client, options, limits));
+  const workflows = needsScheduler ? withScheduler(options.workflows) : options.workflows;
+  return () => new Serving({ ...options, workflows }, leases);
+}
+
+export class Serving {
+  readonly #options: ServingOptions;
+  readonly #parts: WorkerParts;
+  readonly #inheritance: Inheritance;
+  readonly #strays: Strays;
+  readonly #leaseMs: number;
+
+  constructor(options: ServingOptions, leases: readonly Lease[]) {
+    const { client, clock, newsAfter, watch, worker, hello, workflows, signal, log, onEnd } = options;
+    const { Concurrency: concurrency, Cached: cached, Lease: lease, Attempts = [] } = hello;
+    const given = { workflows, guard: "off", logger: loggerOf(log, hello) } as const;
+    const own = { ...given, ...present({ clock, newsAfter, concurrency, cached, lease }) };
+    const settings = settingsOf(own);
+    const inheritance = (this.#inheritance = new Inheritance(worker, Attempts, restoreOf(client)));
+    const hooks = {
+      opening: inheritance.resumed.bind(inheritance),
+      noContact: (error: unknown) => {
+        if (isSlctError(error, "unauthorized", "forbidden")) onEnd(error);
+      },
+    };
+    // In virtual time a worker with a `Lease` has no heartbeats, and its requests come at no particular time.
+    const mayHaveHeartbeats = lease === undefined || clock === undefined;
+    const whileAlive = (send: SessionRequests): SessionRequests =>
+      mayHaveHeartbeats ? leasingWhileAlive(send, options.link, (id) => this.#parts.driver.holds(id)) : send;
+    this.#strays = new Strays({ willSearch: hello.Resumed === true });
+    const restore = restoreOf(client);
+    // The backup may lack the limits of the activities, which the worker stores before it opens a session.
+    const untilRestored =
+      (send: SessionRequests): SessionRequests =>
+      async (call, given) => {
+        const response = await send(call, given);
+        if (restoreOf(client) !== restore) onEnd(new SlctError("unreachable", "The cluster was restored."));
+        return response;
+      };
+    const around = (send: SessionRequests) =>
+      this.#strays.around(whileAlive(hello.Activities ? untilRestored(send) : send));
+    const identify = () => ({ worker, hasOwnName: true });
+    this.#options = options;
+    this.#leaseMs = settings.leaseMs;
+    this.#parts = assemble({ ...own, name: worker }, { client, settings, identify, hooks, around });
+    const { driver, declaring, runtime } = this.#parts;
+    const reports = { kinds: hello.Reports ?? [], send: options.report };
+    if (reports.kinds.length > 0) runtime.reports.observer = observerOf(reports);
+    reportLoad(reports, () => ({ Slots: settings.concurrency, Running: driver.running }), signal);
+    const unwatch = watch?.(driver);
+    const strays = setTimeout(() => {
+      if (hello.Resumed) void this.#takeStrays();
+    }, straysAfterMs);
+    signal.addEventListener("abort", () => {
+      clearTimeout(strays);
+      declaring.stop();
+      driver.halt();
+      unwatch?.();
+    });
+    void driver.stopped.then(() => onEnd());
+    void Promise.all([this.#take(leases), declaring.begun]).then(() => driver.step({ kind: "start" }));
+  }
+
+  stop(graceMs: number | undefined): void {
+    this.#parts.declaring.stop();
+    this.#parts.driver.step({ kind: "stop", graceMs });
+  }
+
+  occupy(slots: number): void {
+    this.#parts.driver.step({ kind: "occupied", slots });
+  }
+
+  evict(id: string): void {
+    this.#parts.runtime.evict(id);
+  }
+
+  /** Never rejects. A run that cannot be taken now is delivered when its lease is over. */
+  async #take(leases: readonly Lease[]): Promise<void> {
+    const { client, worker, hello, signal } = this.#options;
+    const options = { worker, signal, leaseMs: this.#leaseMs, timeoutMs: openingMsMax };
+    const take = async (lease: Lease) => {
+      const state = await withNewLock(client, lease, options);
+      if (!this.#strays.admit(state)) return;
+      if (hello.Resumed) this.#inheritance.add(state.ID);
+      this.#parts.driver.step({ kind: "taken", state });
+    };
+    await Promise.allSettled(leases.map(take));
+  }
+
+  async #takeStrays(): Promise<void> {
+    const { client, worker, signal } = this.#options;
+    const { driver, runtime } = this.#parts;
+    const leases = await leasesOf(client, { worker, names: runtime.registry.names }, { signal }).catch(() => []);
+    await this.#take(this.#strays.findAmong(leases.filter(({ ID }) => !driver.holds(ID))));
+  }
+}
+
+function loggerOf(log: ServingOptions["log"], { Activities }: Hello): Logger {
+  const at = (level: Level) => (text: unknown, fields: unknown) => {
+    const { stack, attempt, code } = (fields ?? {}) as Partial<Record<"stack" | "attempt" | "code", string>>;
+    // The worker logs the errors of its activities itself.
+    if (Activities && level === "warn" && attempt !== undefined && code !== "timeout") return;
+    log(level, stack === undefined ? String(text) : `${String(text)}\n  ${stack}`);
+  };
+  return { debug: () => undefined, info: at("info"), warn: at("warn"), error: at("error") };
+}
