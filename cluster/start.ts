@@ -4,13 +4,25 @@
  * The log is replayed from the index that the applied store has on disk. Any error of storage or of an invariant goes to
  * `onFatal`, and nothing is acknowledged afterwards.
  */
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
-import { invariant } from "../protocol/frozen/invariant.js";
 import { VersionedMachine } from "../migrations/machine.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import type { NodeHooks, OpenLinks } from "./assemble.js";
+import type { DirectoryLocation } from "./backup/claim.js";
 import type { NodeConfig } from "./config.js";
+import { handOverName } from "./disk/directory.js";
 import { EventsFile } from "./disk/events-file.js";
-import { checkFinished, correctAddresses, findIdentity, keepSeed, openIdentity } from "./disk/identity.js";
+import {
+  checkFinished,
+  correctAddresses,
+  findIdentity,
+  keepSeed,
+  openIdentity,
+  readIdentity,
+  type Identity,
+} from "./disk/identity.js";
 import { Instances, strangerText } from "./disk/instances.js";
 import { foreignOwnerText } from "./disk/owner.js";
 import { Refusals } from "./disk/refusals.js";
@@ -20,7 +32,6 @@ import { firstConfiguration, readConfiguration } from "./members/configuration.j
 import { removedText } from "./members/members.js";
 import { contradictionOf, hasAddress, type KnownMembers } from "./members/start-check.js";
 import { openPeers } from "./peers/mesh.js";
-import { placeOf } from "./place.js";
 import { Replica } from "./replica.js";
 import { RestartingNode } from "./restarting-node.js";
 import { LevelIncoming } from "./snapshots/incoming.js";
@@ -143,4 +154,22 @@ function checkMembers(
   const contradiction = contradictionOf({ self, dataDir, flag, ...known });
   if (contradiction?.isFatal === true) throw new StartError(contradiction.message);
   if (contradiction !== undefined) logger.warn({ event: "members" }, contradiction.message);
+}
+
+/** Describes where a data directory is, so that the backup can tell it from its copies (backup/claim.ts). */
+function placeOf(dataDir: string, { instance }: Identity): DirectoryLocation {
+  // The top directories of all volumes have the same number, so this takes the directory of the log.
+  const statsOf = (dir: string) => statSync(join(dir, "log"), { bigint: true });
+  const own = statsOf(dataDir);
+  const hasTwinAt = (dir: string) => {
+    try {
+      const { dev, ino } = statsOf(dir);
+      const isOther = dev !== own.dev || ino !== own.ino;
+      return isOther && readIdentity(dir)?.instance === instance && !existsSync(join(dir, handOverName));
+    } catch (error) {
+      // A directory of another user may well be the original.
+      return (error as NodeJS.ErrnoException).code === "EACCES";
+    }
+  };
+  return { host: hostname(), path: realpathSync(dataDir), inode: String(own.ino), hasTwinAt };
 }

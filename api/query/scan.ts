@@ -20,14 +20,14 @@ import { local, signalOf, type Exchange } from "../exchange.js";
 import { lightened } from "../memory/lightened.js";
 import { joinChunks } from "../wire/json/writer.js";
 import { stateChunks } from "../wire/responses.js";
-import { refusalOf } from "./compile.js";
+import { plainSummary, refusalOf, type Expression } from "./compile.js";
 import { writeProgress, type Progress } from "./cursor.js";
-import { Facts, type Scope } from "./facts.js";
+import { Facts, unknown, type Lack, type Scope } from "./facts.js";
 import { briefViewOf, isOpenRun, mayBeRun, outlineOf, symptomOf } from "./outline.js";
 import { evaluationMsMax, Pace } from "./pace.js";
 import { scanProgress, type Plan } from "./plan.js";
 import { Mistake, type Field } from "./survey.js";
-import { verdictOf, type Verdict } from "./verdict.js";
+import { jsonOf } from "./values.js";
 
 /** A page ends after this many states, or after this time. */
 const scannedMax = 50_000;
@@ -269,4 +269,48 @@ function absenceText({ path: [root, ...keys] }: Field): string {
   if (root === "workflow") return `No run that the query has read has the workflow ${keys.join()}`;
   if (root === "waits") return `No run that the query has read has ${JSON.stringify(keys[1])} in waits.${keys[0]}`;
   return `No run that the query has read has the ${root === "vars" ? "variable" : "label"} ${keys.join(".")}`;
+}
+
+interface Verdict {
+  /** The values of the columns, if the run matches. */
+  readonly cells?: readonly Json[] | undefined;
+  /** The result depends on something that the facts lack. */
+  readonly lack?: Lack | undefined;
+  /** Why an expression has no value, unless the run only lacks a field. */
+  readonly failure?: string | undefined;
+}
+
+const noMatch: Verdict = {};
+const failureLengthMax = 200;
+
+/**
+ * Evaluates a condition and its columns for one run.
+ *
+ * A run matches only if the condition is true. A missing variable is an error of CEL, which `!` and `!=` pass on. So it
+ * never makes a run match.
+ */
+function verdictOf(facts: Facts, condition: Expression | undefined, columns: readonly Expression[]): Verdict {
+  if (condition) {
+    const { value, ...outcome } = attempt(facts, condition);
+    if (value === false) return noMatch;
+    if (value === undefined) return outcome;
+    if (value !== true) return { failure: "its value is neither true nor false" };
+  }
+  const outcomes = columns.map((column) => attempt(facts, column));
+  return {
+    cells: outcomes.map(({ value = null }) => jsonOf(value)),
+    lack: outcomes.find(({ lack }) => lack)?.lack,
+    failure: outcomes.find(({ failure }) => failure)?.failure,
+  };
+}
+
+function attempt(facts: Facts, { evaluate }: Expression): Verdict & { readonly value?: unknown } {
+  facts.lack = undefined;
+  try {
+    return { value: evaluate(facts) };
+  } catch (error) {
+    const { code, message, summary = message } = error as Error & { readonly code?: string; readonly summary?: string };
+    const isMissing = error === unknown || code === "no_such_key" || code === "index_out_of_bounds";
+    return { lack: facts.lack, failure: isMissing ? undefined : plainSummary(summary.slice(0, failureLengthMax)) };
+  }
 }

@@ -4,26 +4,26 @@
  */
 import type { Counter, Histogram } from "prom-client";
 import { frozenVersion, versionIn } from "../../migrations/version.js";
-import type { Command } from "../../select/command.js";
-import type { Applied, Effect } from "../../select/outcome.js";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, Term } from "../../raft/types.js";
-import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
+import type { Command } from "../../select/command.js";
+import type { Applied, Effect } from "../../select/outcome.js";
+import type { ChanId } from "../../select/types.js";
 import type { NodeConfig } from "../config.js";
-import { pause } from "../environment.js";
-import type { ReplicaContext } from "../replica-context.js";
+import { pause, type Time } from "../environment.js";
 import type { Forward, Frame, Limit } from "../links.js";
+import type { ReplicaContext } from "../replica-context.js";
 import type { LogStore, Store } from "../storage.js";
-import { Wakings } from "./wakings.js";
+import { Timers } from "./deadlines/timers.js";
+import { WorkerHeartbeats } from "./deadlines/worker-heartbeats.js";
 import { Feed, type EventsPart } from "./feed.js";
 import { Groups } from "./groups.js";
 import { Inspector } from "./inspection/inspector.js";
 import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
-import { WorkerHeartbeats } from "./deadlines/worker-heartbeats.js";
 import { Reads } from "./reads.js";
 import { SharedIds } from "./shared-ids.js";
-import { Timers } from "./deadlines/timers.js";
 import { Waits } from "./waits.js";
 
 export interface RequestMetrics {
@@ -252,5 +252,49 @@ export class Requests {
     const { context, config, epoch } = this.#options;
     if (leader === config.id) this.intake.accept(config.id, epoch, term, proposals);
     else context.links.send(leader, { kind: "forward", origin: config.id, epoch, term, proposals });
+  }
+}
+
+interface HeldResponse {
+  /** The channels that still have waiters to wake. */
+  readonly chans: Set<ChanId>;
+  readonly respond: () => void;
+}
+
+/** The close is in the log already, so after this time the client gets its response anyway. */
+const heldMsMax = 5000;
+
+/**
+ * Holds the response to a command that closed channels, or gave them a buffer, until the engine has woken their
+ * waiters, which can take several entries. So a client that has closed a channel finds no state that still waits for
+ * it.
+ */
+class Wakings {
+  readonly #time: Time;
+  readonly #held = new Set<HeldResponse>();
+
+  constructor(time: Time) {
+    this.#time = time;
+  }
+
+  /** Calls `respond` when the entry with these effects has woken all its waiters, which is usually at once. */
+  hold(effects: readonly Effect[], respond: () => void): void {
+    const chans = new Set(effects.flatMap((one) => (one.kind === "waking" && !one.over ? [one.chan] : [])));
+    if (chans.size === 0) return respond();
+    const held = { chans, respond };
+    this.#held.add(held);
+    this.#time.after(heldMsMax, () => this.#release(held));
+  }
+
+  onOver(chan: ChanId): void {
+    for (const held of this.#held) if (held.chans.delete(chan) && held.chans.size === 0) this.#release(held);
+  }
+
+  close(): void {
+    for (const held of this.#held) this.#release(held);
+  }
+
+  #release(held: HeldResponse): void {
+    if (this.#held.delete(held)) held.respond();
   }
 }

@@ -13,30 +13,32 @@ import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { VersionedMachine } from "../../migrations/machine.js";
+import { decodeConfiguration } from "../../raft/configuration.js";
+import type { Address, Configuration, NodeId } from "../../raft/types.js";
+import { dueOf, keys } from "../../select/keys.js";
 import { holdsKey, readHolds } from "../../select/leases/holds.js";
 import type { Hold } from "../../select/leases/pending.js";
-import { keys } from "../../select/keys.js";
-import { VersionedMachine } from "../../migrations/machine.js";
-import type { Meta } from "../../select/types.js";
-import { decodeConfiguration } from "../../raft/configuration.js";
-import type { Configuration, NodeId, Address } from "../../raft/types.js";
-import { ArchiveError, type ArchiveHeader, type ArchivePart, type ArchiveTrailer } from "./archive-format.js";
-import { readArchive } from "./archive.js";
-import { readAttached } from "./attached-values.js";
-import { seedOf as markOf } from "../members/cluster-mark.js";
-import { configurationKey, forgetting } from "../members/configuration.js";
+import { readRestore, restoreKey, type Restore } from "../../select/restore.js";
+import { dataOf } from "../../select/states/data.js";
+import { isWorkflowRun } from "../../select/states/run-state.js";
+import type { Deadline } from "../../select/timers/timer.js";
+import type { Meta, State } from "../../select/types.js";
 import { makeDirectory, move, ownValuesName, readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
 import { identityName, openIdentity, unfinishedName } from "../disk/identity.js";
 import { giveToOwner, lostAndFound } from "../disk/owner.js";
 import { isRunning, thisProcess } from "../disk/scratch.js";
 import { isMissing } from "../disk/storage-error.js";
-import { loadIndexes } from "../store/load-indexes.js";
 import { SegmentLog } from "../log/segment-log.js";
+import { seedOf as markOf } from "../members/cluster-mark.js";
+import { configurationKey, forgetting } from "../members/configuration.js";
+import { LevelStore } from "../store/level-store.js";
+import { loadIndexes, recordsBetween } from "../store/load-indexes.js";
+import { ArchiveError, type ArchiveHeader, type ArchivePart, type ArchiveTrailer } from "./archive-format.js";
+import { readArchive } from "./archive.js";
+import { readAttached } from "./attached-values.js";
 import { incomingName, LevelIncoming } from "./incoming.js";
 import { storeName } from "./install.js";
-import { endLeasesOfRuns } from "./restored-leases.js";
-import { readRestore, restoreKey, type Restore } from "../../select/restore.js";
-import { LevelStore } from "../store/level-store.js";
 
 /** An archive that was read to its end and is valid. */
 export interface Inspected {
@@ -256,4 +258,31 @@ export function restoredMarkOf(archive: Inspected, seed: Uint8Array, clusterId: 
 function seedOf(archive: Inspected, seed: Uint8Array, clusterId: string): Uint8Array {
   const origin = `${clusterId} ${fingerprintOf(archive)}`;
   return createHash("sha256").update(seed).update(origin).digest().subarray(0, seed.length);
+}
+
+/**
+ * Ends the leases of the runs in a restored store. Their workers may still be running, and may have got signals and step
+ * results that the restore has removed. With a valid lock they would write these back.
+ *
+ * The leases of tasks and of plain states stay, because their holders only finish the work that the backup has given them.
+ *
+ * The first leader then expires these leases as those of workers that have died.
+ */
+async function endLeasesOfRuns(store: LevelStore, nowMs: number): Promise<void> {
+  const untilMs = Math.floor(nowMs) - 1;
+  const leases: [string, Deadline & { readonly kind: "lease" }][] = [];
+  for await (const [key, record] of recordsBetween(store, "t\0", "t\u0001")) {
+    const deadline = record as Deadline;
+    if (deadline.kind === "lease" && dueOf(key) > untilMs) leases.push([key, deadline]);
+  }
+  for (const [key, deadline] of leases) {
+    const state = store.get(keys.state(deadline.state)) as State | undefined;
+    if (state?.lock?.deadlineKey !== key) continue;
+    if (!isWorkflowRun(state, dataOf(store, state))) continue;
+    const seq = Number(key.slice(key.lastIndexOf("\0") + 1));
+    const deadlineKey = keys.deadline(untilMs, seq);
+    store.del(key);
+    store.put(deadlineKey, deadline);
+    store.put(keys.state(state.id), { ...state, lock: { ...state.lock, untilMs, deadlineKey } } satisfies State);
+  }
 }

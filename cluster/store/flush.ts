@@ -3,13 +3,12 @@
  * LevelDB. The batch holds the small records, pointers to the large ones, and the applied mark.
  */
 import { performance } from "node:perf_hooks";
-import { crc32 } from "node:zlib";
 import { setImmediate as nextTurn, setTimeout as rest } from "node:timers/promises";
+import { constants, crc32, zstdCompressSync } from "node:zlib";
+import { versionOf } from "../../migrations/version.js";
 import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../migrations/version.js";
 import { failpoint } from "../failpoint.js";
-import { compressedEntry } from "./compression.js";
 import type { FullCheck } from "./full-check.js";
 import type { LevelRecords } from "./level-records.js";
 import { absent, nothingStored, type Overlay, type Slot, type Stored } from "./overlay.js";
@@ -113,4 +112,26 @@ function baseOf(key: string, { base }: Slot, records: LevelRecords): Stored {
   // The collector may have moved the record since.
   if (base !== undefined && !records.values.isMoving(base.place)) return base;
   return records.headSync(key) ?? nothingStored;
+}
+
+/** A shorter entry saves too little for the time that the compressor needs to start. */
+const entryBytesMin = 2048;
+/** A longer entry would take more than a slice of the flush. */
+const entryBytesMax = 128 * 1024;
+const params = { [constants.ZSTD_c_compressionLevel]: 1 };
+
+/**
+ * Compresses the large entries of journals for a flush. An entry that is dropped before the flush is never compressed.
+ *
+ * The flush does this in its short slices on the main thread. The thread pool needs at least twice the CPU for each
+ * entry, and for a short entry its call costs the main thread as much as the compression.
+ *
+ * @returns a frame of Zstandard (RFC 8878), or undefined if the record stays as it is
+ */
+function compressedEntry(key: string, value: Uint8Array): Buffer | undefined {
+  const { length } = value;
+  if (length < entryBytesMin || length > entryBytesMax || !key.startsWith(keys.entries)) return undefined;
+  // With the length, the compressor allocates only the tables that this entry needs.
+  const frame = zstdCompressSync(value, { params, pledgedSrcSize: length, chunkSize: length });
+  return frame.length < length ? frame : undefined;
 }

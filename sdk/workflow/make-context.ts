@@ -1,6 +1,9 @@
 /**
  * Makes the `p` of a scope: of the main function, a branch, or an iteration of a loop.
  */
+import { durationText } from "../../protocol/duration.js";
+import { caseOps } from "../../protocol/http/case-ops.js";
+import { labelOf } from "../../runs/format/operation.js";
 import {
   beginPart,
   beginProtected,
@@ -18,6 +21,7 @@ import {
   noteInterruption,
   notice,
   opAhead,
+  operationAhead,
   passSpawns,
   readClock,
   step,
@@ -26,28 +30,25 @@ import {
   type Cancellation,
   type Scope,
 } from "../interpreter/for-code.js";
-import { durationText } from "../../protocol/duration.js";
-import { labelOf } from "../../runs/format/operation.js";
 import { durationMs, isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
-import { inCall, newCall, newDetachedCall, ownCalls } from "./guard/async-calls.js";
-import { currentBody, inBody, type Body } from "./replay/body.js";
-import { startedMsOf, streamsOf } from "./replay/chance.js";
-import { causedBy, isOutcome } from "./replay/thrown.js";
 import type { RunContext, RunInfo } from "./context.js";
+import { inCall, newCall, newDetachedCall, ownCalls } from "./guard/async-calls.js";
+import { afterRace } from "./guard/races.js";
 import { channels, otherRunCalls } from "./operations/effects.js";
 import { inboxes } from "./operations/inboxes.js";
-import type { Instance, OwnContext } from "./replay/instance.js";
 import { loopDone, runLoop } from "./operations/loop.js";
 import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./operations/map.js";
-import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./operations/other-runs.js";
-import { afterRace } from "./guard/races.js";
-import { recorded } from "./replay/recorded.js";
 import { leaveRequests, request } from "./operations/requests.js";
-import { conflictIn } from "./steps/limits.js";
 import { endless, racing, running, waiting } from "./operations/waiting.js";
+import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
+import { currentBody, inBody, type Body } from "./replay/body.js";
+import { startedMsOf, streamsOf } from "./replay/chance.js";
+import type { Instance, OwnContext, Recorded } from "./replay/instance.js";
+import { causedBy, isOutcome } from "./replay/thrown.js";
+import { conflictIn } from "./steps/limits.js";
 
 const deferInLoopText =
   "p.defer cannot be used in a loop or in a handler of an object, because its iteration or message would forget it: use try and catch, or call a child workflow";
@@ -301,4 +302,35 @@ function infoOf(instance: Instance): RunInfo {
   const { name, version } = workflow;
   const info = { id, name, key: id.slice(name.length + 1), version, startedAt: startedMsOf(instance.run) };
   return withGetter(info, "attempt", () => instance.attempt);
+}
+
+/**
+ * Lets the SDK's own workflows follow the journal, where their operations depend on values that a deployment may
+ * change. Such code asks for what the run has done before, and decides freely only where the journal ends.
+ */
+function recorded(scope: Scope, instance: Instance): Recorded {
+  const { run } = instance;
+  return {
+    hasNext: () => operationAhead(run, scope, 1) !== undefined,
+    nextStep: () => {
+      const next = operationAhead(run, scope, 1);
+      return next?.kind === "step" ? next.name : undefined;
+    },
+    replayCall: (likely) => {
+      const start = operationAhead(run, scope, 1);
+      const wait = operationAhead(run, scope, 2);
+      if (start?.kind !== "spawn") return undefined;
+      const hasDeadline = wait?.kind === "select" && wait.cases.some(({ Op }) => Op === caseOps.time);
+      // The service has the deadline of a recorded wait. The duration only gives that wait the same cases.
+      const recordedWithin = hasDeadline ? (likely?.within ?? "1 day") : undefined;
+      const within = wait === undefined ? likely?.within : recordedWithin;
+      const called = {
+        name: start.name,
+        version: "",
+        isRecorded: true,
+        ...(within !== undefined && { within }),
+      } as const;
+      return otherRunCalls(scope, instance).call(called, null);
+    },
+  };
 }

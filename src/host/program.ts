@@ -3,20 +3,24 @@
  */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Server as TlsServer } from "node:tls";
 import { Router } from "express";
 import { Registry } from "prom-client";
-import { urlHost } from "../../api/wire/addresses.js";
+import { bearerOf } from "../../api/access/access.js";
+import { sessionRefusal } from "../../api/access/rights.js";
+import { unauthorized } from "../../api/problem.js";
 import { defaultLimits } from "../../api/rules.js";
 import { Sessions } from "../../api/sessions/sessions.js";
-import { Credentials } from "../node/credentials.js";
+import { urlHost } from "../../api/wire/addresses.js";
+import { createClient, isSlctError } from "../../sdk/client.js";
 import type { Values } from "../node/config/options.js";
+import { Credentials } from "../node/credentials.js";
+import { measureProcess } from "../node/process-metrics.js";
 import { openLog } from "../node/process.js";
 import { closeServer } from "../node/shutdown.js";
 import { idleSignals, onSignal } from "../node/signals.js";
-import { measureProcess } from "../node/process-metrics.js";
-import { checkOpener } from "./token-check.js";
 import { createHostServer } from "./server.js";
 import { HostThread } from "./thread.js";
 
@@ -72,4 +76,22 @@ export async function runHost(config: HostConfig): Promise<void> {
   logger.info({ event: "stopping", reason: await signalled }, "stopping");
   await Promise.all([sessions.stop(stopping).then(() => thread.stop(stopping)), closeServer(server)]);
   logger.info({ event: "stopped" }, "stopped");
+}
+
+/** If the cluster does not respond in this time, the session itself reports that. */
+const responseMsMax = 2000;
+
+/**
+ * Refuses the session of a token that may read nothing, as a node does. All tokens share the sessions of a host, and one
+ * without workflows would otherwise never meet a check of the cluster.
+ *
+ * @throws SlctError `forbidden`; HttpRefusal 401
+ */
+async function checkOpener(endpoints: readonly string[], req: IncomingMessage): Promise<void> {
+  // Without a token, a client would take that of the environment.
+  const client = createClient({ endpoints, token: bearerOf(req) ?? "" });
+  const token = await client.getToken({ timeoutMs: responseMsMax }).catch((error: unknown) => {
+    if (isSlctError(error, "unauthorized")) throw unauthorized(error.message);
+  });
+  if (token?.Read.length === 0) throw sessionRefusal(token.Name ?? "");
 }

@@ -1,28 +1,26 @@
 /**
  * `/definition` and `/limit`: the routes of docs/api/runs.md. runs/requests/ does the work.
  */
+import type { Node, Question } from "../../../cluster/node.js";
 import { definitionId, definitionsIn, type DefinitionOut } from "../../../protocol/definitions.js";
 import { SlctError } from "../../../protocol/errors.js";
-import { ruleId } from "../../../protocol/frozen/limits.js";
+import { readRuleId, ruleId, rulePrefix } from "../../../protocol/frozen/limits.js";
 import { splitId } from "../../../protocol/frozen/names.js";
+import type { TakeLimitsOut, UseOut } from "../../../protocol/http/inspection.js";
+import { pageMax } from "../../../protocol/http/paths.js";
+import type { LimitOut } from "../../../protocol/limits.js";
 import { isNamespace, isWorkflowName } from "../../../protocol/names.js";
-import {
-  declare,
-  declareAll,
-  endStops,
-  listDefinitions,
-  removeDefinition,
-} from "../../../runs/requests/limits/definitions.js";
+import { declare, declareAll, endStops, listDefinitions, removeDefinition } from "../../../runs/requests/limits/definitions.js";
+import { limitOut, listRules, setLimit } from "../../../runs/requests/limits/limits.js";
+import { listTakeLimits, setTakeLimit } from "../../../runs/requests/limits/take-limits.js";
+import { boundOutText } from "../../../runs/views/limits.js";
 import { checkRead } from "../../access/rights.js";
 import { json, neededBodyOf, type Exchange, type Reply } from "../../exchange.js";
 import { definitionOf, nameOf } from "../../wire/definitions.js";
 import { filterOf, flagOf } from "../../wire/query.js";
-import { withUse } from "./limit-use.js";
-import type { RunHandler } from "./runs.js";
-import { limitOut, listRules, setLimit } from "../../../runs/requests/limits/limits.js";
-import { listTakeLimits, setTakeLimit } from "../../../runs/requests/limits/take-limits.js";
 import { textOf } from "../../wire/runs.js";
 import { refuse } from "../../wire/values.js";
+import type { RunHandler } from "./runs.js";
 
 export const getDefinitions: RunHandler = async (exchange, service) => {
   const state = await service.getState(definitionId(typeIn(exchange)));
@@ -110,4 +108,39 @@ function checkedType(name: string): string {
 function respond(exchange: Exchange, list: readonly DefinitionOut[]): Reply {
   const Definitions = list.map((one) => ({ ...one, Type: typeIn(exchange) }));
   return json(200, { Definitions }, exchange.api.node.appliedIndex);
+}
+
+type WithId = readonly [id: string, limit: LimitOut];
+
+/**
+ * `GET /limit?use=true`: adds to the limits of a namespace how much of each is in use, and the limits that only steps have.
+ *
+ * @param space a namespace with its colon, or nothing
+ */
+async function withUse(node: Node, space: string, known: readonly WithId[]): Promise<LimitOut[]> {
+  const all: LimitOut[] = [];
+  // A node runs only a few inspections at once, so the limits take turns.
+  for (const [ID, limit] of [...known, ...(await limitsOfSteps(node, space))]) {
+    const { InUse, Waiting, Complete } = await inspect<UseOut>(node, { kind: "use", name: ID, limit: 0 });
+    all.push({ ...limit, Use: { ID, InUse, Waiting, Complete } });
+  }
+  return all;
+}
+
+/** It looks at the first 1,000 limits of the namespace that are in use. */
+async function limitsOfSteps(node: Node, space: string): Promise<WithId[]> {
+  const { Limits } = await inspect<TakeLimitsOut>(node, { kind: "defaults", name: space + rulePrefix, limit: pageMax });
+  return Limits.flatMap(({ ID, Limit }): WithId[] => {
+    const rule = readRuleId(ID.slice(space.length));
+    if (rule === undefined) return [];
+    const Value = boundOutText(Limit);
+    return [
+      [ID, { Name: rule.name, Kind: rule.kind, Keyed: rule.isKeyed, Value, Declared: Value, Keys: [], OfSteps: true }],
+    ];
+  });
+}
+
+/** The request has made the node fresh enough already. */
+async function inspect<T>(node: Node, question: Omit<Question, "olderMs">): Promise<T> {
+  return (await node.inspect({ ...question, olderMs: 0 }, { stale: true, minIndex: node.appliedIndex })).record as T;
 }

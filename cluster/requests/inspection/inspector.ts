@@ -2,39 +2,38 @@
  * Serves the questions of docs/reference/problems.md from this node's records. cluster/inspect/ decides what to say, and
  * this file reads the pages for it.
  */
+import { unlistedLimits } from "../../../migrations/limits.js";
 import { SlctError } from "../../../protocol/errors.js";
-import type { Command } from "../../../select/command.js";
-import { nameOf } from "../../../select/states/history.js";
-import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../../protocol/http/inspection.js";
-import type { TakeLimitsOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
-import { traitOut } from "../../../protocol/limits.js";
+import type { FindingsOut, GroupOut, GroupsOut, TakeLimitsOut, TimerOut, TimersOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
 import type { WorkerOut } from "../../../protocol/http/runs.js";
+import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
+import { traitOut } from "../../../protocol/limits.js";
 import { placesMax } from "../../../runs/views/waiting.js";
-import { existing } from "../../inspect/partners.js";
-import { claimRows, rowsAhead } from "../../inspect/takes.js";
+import type { Command } from "../../../select/command.js";
+import { compareKeys, dueOf, keys } from "../../../select/keys.js";
+import { limitsKey } from "../../../select/limits/lists.js";
+import type { Applied } from "../../../select/outcome.js";
+import { nameOf } from "../../../select/states/history.js";
+import type { Deadline } from "../../../select/timers/timer.js";
+import { plainRequest, type Meta, type State } from "../../../select/types.js";
+import type { Time } from "../../environment.js";
 import { trafficOf, valuesOf, waitersOf } from "../../inspect/channel.js";
 import { addToGroups } from "../../inspect/findings.js";
-import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
+import { existing } from "../../inspect/partners.js";
 import { Reader } from "../../inspect/reader.js";
 import { historyOf, whyOf } from "../../inspect/state.js";
+import { claimRows, rowsAhead } from "../../inspect/takes.js";
 import { Traffic } from "../../inspect/traffic.js";
 import { Workers } from "../../inspect/workers.js";
-import { dueOf, keys } from "../../../select/keys.js";
-import type { Applied } from "../../../select/outcome.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import { plainRequest } from "../../../select/types.js";
-import type { Meta, State } from "../../../select/types.js";
-import type { Time } from "../../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../../node.js";
+import { unpacked } from "../journal-packing.js";
+import { rangeOfNames, scan, type NameQuery } from "../scan.js";
+import { listNamespaces, search, type Readable } from "../search.js";
 import { Census } from "./census.js";
 import { Findings } from "./findings.js";
-import { unpacked } from "../journal-packing.js";
-import { limitNames } from "./limit-names.js";
 import { listDefaults, useOf } from "./limit-use.js";
 import { examinedMax, Pacer } from "./pacer.js";
 import { Roster } from "./roster.js";
-import { scan } from "../scan.js";
-import { listNamespaces, search, type Readable } from "../search.js";
 import { findStuck } from "./stuck.js";
 
 /** The most questions that are served at the same time. */
@@ -213,4 +212,15 @@ export class Inspector {
     });
     return { Timers, Cursor: last ?? null };
   }
+}
+
+/**
+ * Finds the names of the limits for takes. The engine lists a limit when it is written or used.
+ *
+ * The first names behind the cursor, in order. A name may no longer be that of a limit.
+ */
+async function limitNames(store: Readable, query: NameQuery): Promise<string[]> {
+  const rows = await store.range({ ...rangeOfNames(limitsKey, query), limit: query.limit });
+  const names = new Set([...rows.map(([, name]) => name as string), ...(await unlistedLimits(store, query))]);
+  return [...names].sort(compareKeys).slice(0, query.limit);
 }

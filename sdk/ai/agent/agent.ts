@@ -4,23 +4,25 @@
  * This is workflow code. Open runs replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolSet } from "ai";
-import { catchUp } from "../../workflow/steps/catch-up.js";
+import { present } from "../../../protocol/frozen/present.js";
+import type { Json } from "../../../protocol/http/responses.js";
+import type { Path, StepNotes, StepSummary } from "../../../runs/format/run.js";
+import { canonical } from "../../../runs/format/values/input-hash.js";
+import { limitMs } from "../../values/duration.js";
 import type { RunContext, StepContext } from "../../workflow/context.js";
 import { isOutcome } from "../../workflow/replay/thrown.js";
-import { limitMs } from "../../values/duration.js";
+import { catchUp } from "../../workflow/steps/catch-up.js";
+import { callModel } from "../model/model.js";
+import { withoutSuspects } from "../model/suspects.js";
 import { repairOf } from "../tools/approval.js";
 import { CallIds } from "../tools/call-ids.js";
 import { isAsked } from "../tools/calls.js";
-import { callModel } from "../model/model.js";
-import { agentSteps } from "./names.js";
-import { modelNotes } from "./notes.js";
-import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
-import { Slots } from "../tools/slots.js";
-import { withoutSuspects } from "../model/suspects.js";
 import { activityOf, toolNamed } from "../tools/kinds.js";
-import { withEarlierKeys } from "../tools/repeated-calls.js";
+import { Slots } from "../tools/slots.js";
 import { answerCall } from "../tools/tools.js";
-import type { ModelAnswer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
+import { agentSteps } from "./names.js";
+import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
+import type { Call, ModelAnswer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
 
 const defaultStepsMax = 20;
@@ -257,4 +259,55 @@ function sumOf(one: AgentUsage, other: AgentUsage): AgentUsage {
   const sum: { -readonly [Name in keyof AgentUsage]: AgentUsage[Name] } = { ...one };
   for (const name of Object.keys(other) as (keyof AgentUsage)[]) sum[name] = (sum[name] ?? 0) + (other[name] ?? 0);
   return sum;
+}
+
+/**
+ * What a model call notes for the timeline.
+ *
+ * A model call shows its tokens, and `{ text, calls, reasoning }` without the empty ones.
+ */
+function modelNotes({ content, usage }: ModelAnswer): StepNotes {
+  const text: Path[] = [];
+  const reasoning: Path[] = [];
+  const calls: StepSummary[] = [];
+  for (const [index, part] of content.entries()) {
+    const pathOf = (field: string): Path => ["content", index, field];
+    if (part.type === "text" && part.text !== "") text.push(pathOf("text"));
+    if (part.type === "reasoning" && part.text !== "") reasoning.push(pathOf("text"));
+    if (part.type === "tool-call")
+      calls.push({ fields: { tool: { path: pathOf("toolName") }, input: { path: pathOf("input") } } });
+  }
+  const fields = present({
+    text: text.length > 0 ? { join: text } : undefined,
+    calls: calls.length > 0 ? { list: calls } : undefined,
+    reasoning: reasoning.length > 0 ? { join: reasoning } : undefined,
+  });
+  return { summary: { fields }, counts: usage };
+}
+
+/**
+ * A call that has ended with an error may have had its effect. If the model repeats it, the new call gets the same
+ * idempotency key, as a further attempt of a step would.
+ *
+ * Gives each call the key of an earlier one with the same tool and input, whose effect is still unknown.
+ */
+function withEarlierKeys(calls: readonly Call[], past: readonly PastRound[]): readonly Call[] {
+  const unsure = new Map<string, Call>();
+  for (const { answer, outcomes } of past) {
+    for (const [at, call] of answer.calls.entries()) {
+      const { end, unsureKey } = outcomes[at] ?? {};
+      if (unsureKey !== undefined) unsure.set(unsureKey, call);
+      else if (call.key !== undefined && end && "output" in end) unsure.delete(call.key);
+    }
+  }
+  return calls.map((call) => {
+    const [key] = [...unsure].find(([, earlier]) => textOf(earlier) === textOf(call)) ?? [];
+    if (key === undefined) return call;
+    unsure.delete(key);
+    return { ...call, key };
+  });
+}
+
+function textOf({ toolName, input }: Call): string {
+  return canonical([toolName, input as Json]);
 }

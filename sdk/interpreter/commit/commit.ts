@@ -1,45 +1,27 @@
 /**
  * Decides what the next commit of a run stores. It is the only place that does: the worker adds nothing to it.
  */
+import { plainView } from "../../../protocol/forms.js";
+import { isLabelValue, labelBytesMax, labelsMax, withoutMark, type Labels, type Mark } from "../../../protocol/labels.js";
+import { isMessage } from "../../../protocol/names.js";
 import { endOf, endStatusOf, type End } from "../../../runs/format/end.js";
-import { sharedLength, factsOf, formatFor, writeRun } from "../../../runs/format/format.js";
-import {
-  marks,
-  startSelect,
-  type Completion,
-  type DoneData,
-  type JournalEntry,
-  type RunningData,
-} from "../../../runs/format/run.js";
-import { runOf } from "../../../runs/format/run.js";
+import { factsOf, formatFor, sharedLength, writeRun } from "../../../runs/format/format.js";
 import { hasFailedItem } from "../../../runs/format/maps.js";
 import { compensatingText } from "../../../runs/format/repairs/owed.js";
-import type { Mark } from "../../../protocol/labels.js";
+import { marks, runOf, startSelect, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../../runs/format/run.js";
 import { signalsIn } from "../../../runs/views/unread.js";
-import { firstStepOf } from "../steps/keys.js";
 import { checkCalls, type Deadlock } from "../deadlocks.js";
-import { dataOf, headOf } from "./data.js";
 import { expectedSteps } from "../replay/forecast.js";
-import { withHandovers } from "./handovers.js";
-import { relabel, type Relabelled } from "./labels.js";
+import { hasFailed, isBuiltIn, isCancelled, isDroppedByFailure, isOver, outcomeOf, type Effect, type PartialCommit, type Run } from "../run.js";
+import { firstStepOf } from "../steps/keys.js";
 import { takesOf, withPlaces } from "../steps/places.js";
+import { announcementOf, atMostOnce, startableSteps } from "../steps/steps.js";
+import { storedVars } from "../vars/changes.js";
+import { dataOf, headOf } from "./data.js";
+import { withHandovers } from "./handovers.js";
 import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
 import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
-import {
-  hasFailed,
-  isOver,
-  isBuiltIn,
-  isDroppedByFailure,
-  outcomeOf,
-  type Effect,
-  type PartialCommit,
-  type Run,
-  isCancelled,
-} from "../run.js";
-import { storedVars } from "../vars/changes.js";
 import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
-import { announcementOf, atMostOnce, startableSteps } from "../steps/steps.js";
-import { isMessage } from "../../../protocol/names.js";
 
 /** The values that steps have published, and the lengths that the streams have with them. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | "publishing"> {
@@ -306,4 +288,40 @@ function canBeRetried(run: Run): boolean {
 function owedOf(run: Run, result: Completion): End["owed"] {
   if (run.ending.owed) return canBeRetried(run) ? run.ending.owed : { ...run.ending.owed, isFinal: true };
   return "error" in result && result.error.message.includes(compensatingText) ? false : undefined;
+}
+
+interface Relabelled {
+  /** The new labels of the state. Undefined if they stay as they are. */
+  readonly labels: Labels | undefined;
+  /** A warning for each variable that cannot be a label. */
+  readonly skipped: readonly string[];
+}
+
+/** The SDK needs one label for its own mark, so the variables may use one less than the maximum. */
+const ownMax = labelsMax - 1;
+
+/**
+ * The labels that follow variables. The commit that stores a variable stores its label, so the journal knows nothing of
+ * them.
+ *
+ * @param before the labels that the state has
+ */
+function relabel({ origin, vars, stored }: Run, before: Labels): Relabelled {
+  const labels: Record<string, string> = { ...before };
+  const skipped: string[] = [];
+  const names = origin.workflow.labels ?? [];
+  for (const name of names) {
+    const value = plainView(storedVars({ value: vars[name] ?? null })["value"]) ?? undefined;
+    const skip = (why: string) =>
+      skipped.push(`workflow ${origin.workflow.name}: the label ${name} is skipped, because ${why}`);
+    if (!isLabelValue(value)) {
+      // A label that the start has given stays. A label that came from the variable is removed with its value. A fork
+      // has copied such labels from its original.
+      if (labels[name] === plainView(stored.vars[name]) || origin.data.retried?.forkOf !== undefined)
+        delete labels[name];
+      if (value !== undefined) skip(`p.vars.${name} is not one line of text with at most ${labelBytesMax.value} bytes`);
+    } else if (name in labels || Object.keys(withoutMark(labels)).length < ownMax) labels[name] = value;
+    else skip(`the run has ${ownMax} other labels`);
+  }
+  return { labels: names.some((name) => labels[name] !== before[name]) ? labels : undefined, skipped };
 }

@@ -5,13 +5,12 @@
  * them. Then come the timers of failed steps, and last the waits for children, whose results are never lost.
  */
 import { caseOps } from "../../../protocol/http/case-ops.js";
-import { wholeSecond } from "../../../runs/format/failed-steps.js";
 import type { CaseBody, SelectBody } from "../../../protocol/http/requests.js";
-import { groupOf } from "./offer-groups.js";
-import { postponedResults, selectsForLost, waitsForPlace } from "../steps/retakes.js";
+import { wholeSecond } from "../../../runs/format/failed-steps.js";
 import type { OpenSelect } from "../open.js";
-import { withPlaceName } from "../steps/places.js";
 import type { Run, Timer } from "../run.js";
+import { withPlaceName } from "../steps/places.js";
+import { postponedResults, selectsForLost, waitsForPlace } from "../steps/retakes.js";
 import { selectsForSteps } from "../steps/step-places.js";
 
 /** The most selects that the service allows in a state, including the one for the cancellation. */
@@ -147,4 +146,26 @@ function first<T>(all: Iterable<T>, count: number): T[] {
     some.push(one);
   }
   return some;
+}
+
+/**
+ * The handover of one offer suspends the other offers of its run until the next commit, because the code may stop them. It
+ * cannot stop those that it awaits together with that one, as in a map. Such offers form a group, and share their commits.
+ *
+ * The group that the code has given the offer, or else the map in which it is the only offer of its item.
+ */
+function groupOf(run: Run, offer: OpenSelect): string | undefined {
+  if (offer.group !== undefined || run.code.maps.size === 0) return offer.group;
+  const item = itemOf(run, offer.op);
+  return item === undefined || run.open.hasOfferIn(item, offer) ? undefined : parentOf(item);
+}
+
+/** The innermost item of a map around this operation. */
+function itemOf({ code }: Run, op: string): string | undefined {
+  for (let path = parentOf(op); path !== ""; path = parentOf(path)) if (code.maps.has(parentOf(path))) return path;
+  return undefined;
+}
+
+function parentOf(op: string): string {
+  return op.slice(0, Math.max(0, op.lastIndexOf(".")));
 }

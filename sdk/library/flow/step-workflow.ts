@@ -1,20 +1,19 @@
 /** The workflow that executes one step of a flow: it calls the step's endpoint, within the step's limits. */
-import { parseExactly } from "../../../protocol/forms.js";
+import { admitsAddresses, admitsHost, hostOf, readAllow } from "../../../protocol/addresses.js";
 import { durationText } from "../../../protocol/duration.js";
+import { parseExactly } from "../../../protocol/forms.js";
 import type { Json } from "../../../protocol/http/responses.js";
 import type { Case, Fired } from "../../values/cases.js";
 import { Failure } from "../../values/errors.js";
-import { toStored } from "../../values/stored/json.js";
 import type { DefinitionRef } from "../../values/reference.js";
-import { activity } from "../activity.js";
+import { toStored } from "../../values/stored/json.js";
 import type { RunContext, Settled, StepContext } from "../../workflow/context.js";
 import { define, type Definition } from "../../workflow/definition.js";
 import { unlessClosed } from "../../workflow/operations/effects.js";
-import { destinationCheck } from "./destinations.js";
+import { activity } from "../activity.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
-import { inputText, responseOf } from "./message.js";
-import type { FlowReply, MessageData, StepInput, StepInputData, StoredInput } from "./message.js";
 import { post, type HttpClient } from "./http.js";
+import { inputText, responseOf, type FlowReply, type MessageData, type StepInput, type StepInputData, type StoredInput } from "./message.js";
 
 export interface StepCall {
   readonly endpoint: Endpoint;
@@ -141,4 +140,36 @@ function limit(p: RunContext, timeout: Endpoint["timeout"]) {
 function late(what: string, timeout: Endpoint["timeout"], maybeDone = false): Failure {
   const details = { Kind: "step", Details: null };
   return new Failure(`${what} took longer than ${durationText(timeout)}`, { code: "timeout", details, maybeDone });
+}
+
+interface Dns {
+  lookup(host: string, options: { readonly all: true }): Promise<readonly { readonly address: string }[]>;
+}
+
+/**
+ * Keeps the HTTP steps of flows from private addresses. Anybody who may start a flow chooses their URLs.
+ *
+ * Makes the check that precedes each request. It throws the Failure `callback_blocked`.
+ * @throws TypeError if an entry is no host name, address or network
+ */
+function destinationCheck(entries: readonly string[]): (url: string) => Promise<void> {
+  const allow = readAllow(entries);
+  if ("wrong" in allow)
+    throw new TypeError("flowWorkflows: each entry of `allow` is a host name, an address or a network");
+  return async (url) => {
+    const host = hostOf(new URL(url));
+    if (allow.hosts.has(host) || (admitsHost(host, allow) && admitsAddresses(host, await addressesOf(host), allow)))
+      return;
+    const message =
+      "the host of this step is private, local or reserved. To call it, list it in `allow` of flowWorkflows";
+    throw new Failure(message, { code: "callback_blocked" });
+  };
+}
+
+/** An edge platform may have no resolver. A name that this machine does not know can still be known to a proxy. */
+async function addressesOf(host: string): Promise<readonly string[]> {
+  const { process } = globalThis as { process?: { getBuiltinModule?: (name: string) => unknown } };
+  const dns = process?.getBuiltinModule?.("node:dns/promises") as Dns | undefined;
+  const found = await dns?.lookup(host, { all: true }).catch(() => []);
+  return (found ?? []).map(({ address }) => address);
 }

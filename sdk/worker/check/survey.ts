@@ -1,25 +1,30 @@
 /**
  * Judges the runs of a check one by one, and keeps only their counts.
  */
-import { Refusals } from "./refusals.js";
-import type { CheckFinding } from "./report.js";
-import { checkSource } from "../source.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { queuedName } from "../../../runs/format/internal.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
 import { scheduleName, typeOf } from "../../../protocol/names.js";
-import type { DoneData, RunningData } from "../../../runs/format/run.js";
 import { isOlder } from "../../../protocol/serves.js";
+import { queuedName } from "../../../runs/format/internal.js";
+import type { DoneData, RunningData } from "../../../runs/format/run.js";
 import type { WholeState } from "../../client/states/states.js";
-import type { AnyDefinition } from "../../workflow/definition.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
 import { lineIn } from "../../values/frames.js";
+import type { AnyDefinition } from "../../workflow/definition.js";
 import { Registry } from "../registry.js";
+import { checkSource } from "../source.js";
 import type { Reader } from "./reading.js";
-import { lackingFields, problemOf, rehearseCompleted, rehearseOpen, rehearseRetry, retryOf } from "./rehearsal.js";
-import type { Rehearsal } from "./rehearsal.js";
-import { Problems, type Problem, type Subject } from "./report.js";
+import {
+  lackingFields,
+  problemOf,
+  rehearseCompleted,
+  rehearseOpen,
+  rehearseRetry,
+  retryOf,
+  type Rehearsal,
+} from "./rehearsal.js";
+import { Problems, type CheckFinding, type Problem, type Subject } from "./report.js";
 import { Usage, type Need } from "./usage.js";
 
 export interface SurveyOptions {
@@ -257,4 +262,44 @@ function isOfSdk(type: string): boolean {
 
 function subjectOf({ state, data }: Read, status: Subject["status"]): Subject {
   return { id: state.ID, status, workflow: data.process, version: data.version };
+}
+
+interface Version {
+  readonly runs: Subject[];
+  /** The refused uses, by their lines. */
+  readonly uses: Map<string, Problem>;
+}
+
+/** The most uses of one version that are reported. */
+const usesMax = 20;
+
+/**
+ * Names the open runs that a refusal may pause. A replay lets a refused use pass if a worker without that check has recorded it.
+ * Each open run of the same version can still reach that use, and is paused then.
+ */
+class Refusals {
+  readonly #versions = new Map<string, Version>();
+
+  addRun(run: Subject): void {
+    this.#of(run.workflow, run.version).runs.push(run);
+  }
+
+  addUse({ process: workflow, version }: RunningData, refusal: string): void {
+    const { uses } = this.#of(workflow, version);
+    const place = lineIn(refusal);
+    const text = `a run is paused if it reaches this use: ${refusal.replace(` (${place})`, "")}`;
+    if (uses.size < usesMax) uses.set(place ?? text, { code: "not_repeatable", text, place, isWarning: true });
+  }
+
+  report(problems: Problems): void {
+    for (const { runs, uses } of this.#versions.values())
+      for (const use of uses.values()) for (const run of runs) problems.add(run, use);
+  }
+
+  #of(workflow: string, version: string): Version {
+    const key = `${workflow} ${version}`;
+    const known = this.#versions.get(key) ?? { runs: [], uses: new Map<string, Problem>() };
+    this.#versions.set(key, known);
+    return known;
+  }
 }

@@ -84,7 +84,7 @@ import { commitBackoffMs, mayPass } from "../../session/patience.js";
 import { firstLineOf } from "../../session/returns.js";
 import type { Patch, Step } from "../../session/types.js";
 import { subjectOf } from "../telemetry/logger.js";
-import { compareInputs } from "./other-inputs.js";
+import { compareInputs } from "./children.js";
 import { Notices } from "./notices.js";
 import { endedAgain, leftFor, open } from "./opening.js";
 import { FamilyGuard } from "../repairs/originals.js";

@@ -2,13 +2,16 @@
  * A child with a key from the code may have existed before the call. If another run has started it, it belongs to that
  * run, and does not end with a scope or a map of this one.
  */
-import { namedToCancel, step, type Run } from "../../interpreter/for-worker.js";
 import { isRunData } from "../../../runs/format/format.js";
 import { runOf } from "../../../runs/format/run.js";
+import { conflictText } from "../../../runs/format/values/input-hash.js";
+import { accessOf } from "../../client/runs/access.js";
+import { encodedRuns } from "../../client/runs/encoded.js";
+import { namedStarts, namedToCancel, step, type Commit, type Refusal, type Run } from "../../interpreter/for-worker.js";
 import { decode } from "../../values/codecs/codec.js";
 import { ignoring } from "../../values/errors.js";
-import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "../runtime.js";
+import type { LeaseHandle } from "./lease-handle.js";
 
 /** The most children that are read at the same time. */
 const parallelMax = 16;
@@ -44,4 +47,29 @@ async function parentOf(id: string, { client, signal }: LeaseHandle, { codecs }:
   const state = await client.getState(id, { journal: false, signal }).catch(ignoring("not_found", "forbidden"));
   const data: unknown = state && (await decode(codecs, state.Data).catch(() => undefined));
   return isRunData(data) ? runOf(data)?.parent : undefined;
+}
+
+/** The most children of one commit that are read at a time. */
+const readsMax = 16;
+
+/**
+ * A child with an ID from the code may exist already. If it was started with another input, the code gets the error `exists`,
+ * because it would otherwise take the result for that input as its own.
+ *
+ * Call this when the service has refused `commit`, because one of the states that it starts exists.
+ */
+export async function compareInputs({ effects }: Commit, lease: LeaseHandle, runtime: Runtime): Promise<Refusal> {
+  const access = accessOf(lease.client);
+  const runs = access && encodedRuns({ ...access, codecs: runtime.codecs }, { signal: lease.signal });
+  const { readBytesMax } = runtime.codingFor(lease);
+  const starts = namedStarts(effects);
+  for (let at = 0; runs && at < starts.length; at += readsMax) {
+    const compared = starts.slice(at, at + readsMax).map(async (effect) => {
+      const message = conflictText(effect.spawn.id, await runs.conflictOf(effect.spawn, { readBytesMax }));
+      return message === undefined ? [] : [{ effect, error: { message, code: "exists" } }];
+    });
+    const conflicts = (await Promise.all(compared)).flat();
+    if (conflicts.length > 0) return { kind: "started", conflicts };
+  }
+  return { kind: "started", conflicts: [] };
 }

@@ -1,28 +1,28 @@
 /**
  * Finds the code for a stored run, and restores the run from its journal.
  */
-import { newestVersion } from "../../../protocol/frozen/versions.js";
 import { hasUnfinishedRepair } from "../../../migrations/runs/leftovers.js";
-import { bugInMove } from "../../../runs/format/pauses.js";
-import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../../interpreter/for-worker.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { labelOfBodies } from "../../../runs/format/operation.js";
-import { writeShared } from "../../values/codecs/coding.js";
-import { SlctError, ignoring } from "../../values/errors.js";
 import { cancelSelect, resultChannel } from "../../../protocol/frozen/names.js";
-import { ownChannels } from "../../../protocol/names.js";
-import { lastRepair } from "../../client/runs/last-repair.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
+import type { StateOut } from "../../../protocol/http/responses.js";
+import { ownChannels, repairsChannel } from "../../../protocol/names.js";
+import { factsOf, readRun } from "../../../runs/format/format.js";
+import { labelOfBodies } from "../../../runs/format/operation.js";
+import { bugInMove } from "../../../runs/format/pauses.js";
 import { returnedIn, type DoneData, type StoredData } from "../../../runs/format/run.js";
 import { awaitedStartAt } from "../../../runs/format/start.js";
-import { factsOf, readRun } from "../../../runs/format/format.js";
+import type { Client } from "../../client.js";
+import { lastRepair } from "../../client/runs/last-repair.js";
+import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../../interpreter/for-worker.js";
+import { writeShared } from "../../values/codecs/coding.js";
+import { ignoring, SlctError } from "../../values/errors.js";
 import { Runner } from "../../workflow/replay/runner.js";
 import type { Settings } from "../../workflow/replay/settings.js";
-import type { LeaseHandle } from "./lease-handle.js";
-import { readJournal } from "./journals.js";
 import type { Found } from "../registry.js";
-import { subjectOf } from "../telemetry/logger.js";
-import { repairedRuns } from "../repairs/repaired-runs.js";
 import type { Runtime } from "../runtime.js";
+import { subjectOf } from "../telemetry/logger.js";
+import { readJournal } from "./journals.js";
+import type { LeaseHandle } from "./lease-handle.js";
 
 /**
  * How long a run that does not fit a new version waits
@@ -160,4 +160,21 @@ export function originOf(state: StateOut, { workflow, data, migratedFrom, isPinn
  */
 function isNew({ Results, UpdatedAt }: StateOut, { clock }: Runtime): boolean {
   return clock.now() - (Results.at(-1)?.At ?? UpdatedAt) < deploymentMs;
+}
+
+/** The most repaired runs that a schedule watches. */
+const foundMax = 30;
+
+/**
+ * Finds the runs that a repair has opened again. A schedule needs them, because it remembers only its last runs.
+ *
+ * @returns the IDs of the open runs with this prefix that have the record of a repair, in their order
+ */
+async function repairedRuns(client: Client, prefix: string): Promise<string[]> {
+  const found: string[] = [];
+  for await (const { ID } of client.states({ prefix, status: "open", data: false })) {
+    if (await client.getChannel(repairsChannel(ID)).catch(ignoring("not_found"))) found.push(ID);
+    if (found.length === foundMax) break;
+  }
+  return found;
 }

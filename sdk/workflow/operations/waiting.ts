@@ -1,51 +1,30 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
-import {
-  opAhead,
-  beginContest,
-  deadlineStart,
-  expectMessages,
-  freePlace,
-  interruptForCase,
-  isCall,
-  isLateCase,
-  hasAllPlaces,
-  isTake,
-  lastOp,
-  newScope,
-  noteMessage,
-  placesMax,
-  refusalOf,
-  resultOf,
-  selectsMax,
-  type Open,
-  type Scope,
-} from "../../interpreter/for-code.js";
+import { ambiguityOf } from "../../../protocol/duration.js";
+import type { CaseBody } from "../../../protocol/http/requests.js";
 import { readAs } from "../../../runs/format/format.js";
 import { labelOfBodies } from "../../../runs/format/operation.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
 import type { JournalEntry } from "../../../runs/format/run.js";
-import * as cases from "../../values/cases.js";
+import { beginContest, deadlineStart, expectMessages, freePlace, hasAllPlaces, hasQuirk, interruptForCase, isCall, isLateCase, isTake, lastOp, newScope, noteMessage, opAhead, placesMax, refusalOf, resultOf, selectsMax, type Open, type Scope } from "../../interpreter/for-code.js";
 import type { Case, Cases, Selected } from "../../values/cases.js";
 import { nameOf, type ChannelLike } from "../../values/channel.js";
 import { selectComputed } from "../../values/computed-cases.js";
 import { durationMs, type Duration } from "../../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../../values/errors.js";
 import { selectOf, take } from "../../values/take.js";
-import { inCall, newCall, ownCalls } from "../guard/async-calls.js";
-import { unwatched } from "../replay/body.js";
-import { refuseLoser, throwIfLoser } from "./losers.js";
-import { afterFailedJoin, afterRace, withdrawAfterRace, type Race, type Racing } from "../guard/races.js";
-import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
-import { never } from "../steps/step.js";
-import { isOutcome } from "../replay/thrown.js";
 import type { Awaitable, RunContext, Running, SendOptions, Settled } from "../context.js";
-import { checkTimer } from "./durations.js";
+import { inCall, newCall, ownCalls } from "../guard/async-calls.js";
+import { afterFailedJoin, afterRace, withdrawAfterRace, type Race, type Racing } from "../guard/races.js";
 import { callSite, sourceLineOf, withOrigin } from "../guard/sites.js";
-import { withNamedReceipts, withReceipt, withSender } from "./handovers.js";
+import { unwatched } from "../replay/body.js";
 import type { Instance } from "../replay/instance.js";
+import { isOutcome } from "../replay/thrown.js";
+import { never } from "../steps/step.js";
+import { withNamedReceipts, withReceipt, withSender } from "./handovers.js";
 import { outputOf } from "./outputs.js";
+import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
+import * as cases from "../../values/cases.js";
 
 export type Waiting = Pick<
   RunContext,
@@ -339,4 +318,44 @@ export function synchronous<T>(value: T | Promise<T>, label: string): T {
     );
   }
   return value;
+}
+
+/**
+ * Refuses a timer of workflow code such as "1M", which could mean a minute or a month.
+ *
+ * @throws RangeError, unless the run may already depend on such a timer
+ */
+function checkTimer({ run, settings }: Instance, duration: Duration | undefined): void {
+  const ambiguity = ambiguityOf(duration);
+  if (ambiguity === undefined) return;
+  if (!hasQuirk(run, "minutes")) throw new RangeError(ambiguity);
+  settings.warn(`${run.origin.workflow.name}: ${ambiguity}. Runs that have begun still wait for minutes`);
+}
+
+/** The steps, branches and maps that a select has stopped, each with its error. */
+const losers = new WeakMap<object, () => Error>();
+
+/**
+ * A step, a branch or a map that has lost a select is stopped, and never ends. Code that waits for it afterwards gets
+ * an error.
+ *
+ * Makes each later `await` of the loser throw. Call it when the loser is stopped. Code that awaits it already is not
+ * affected.
+ */
+function refuseLoser(loser: Running<unknown>): void {
+  const what = loser.label.startsWith("step ") ? `The ${loser.label}` : `p.${loser.label}`;
+  const advice =
+    loser.label === "map"
+      ? "To answer requests or read signals while it runs, wait for those in p.go"
+      : "To let it continue, wait for the other cases in p.go, or start it as a child";
+  const errorOf = () => new Error(`${what} has lost a select, which has stopped it. ${advice}`);
+  losers.set(loser, errorOf);
+  const then: PromiseLike<unknown>["then"] = (onValue, onError) => Promise.reject(errorOf()).then(onValue, onError);
+  // `await` ignores the `then` of a native promise, unless that promise has another constructor.
+  void Object.assign(loser, { then, constructor: Object });
+}
+
+function throwIfLoser(one: Running<unknown>): void {
+  const errorOf = losers.get(one);
+  if (errorOf) throw errorOf();
 }

@@ -74,7 +74,7 @@ export interface OwnContext extends LoopContext {
   readonly accept: (schema: StandardSchema, message: RawInput) => Promise<Partial<StoredInput>>;
 }
 
-/** What the journal has at the next operations of a `p`: see recorded.ts. */
+/** What the journal has at the next operations of a `p`. */
 export interface Recorded {
   /** Whether the next operation has begun before. */
   hasNext(): boolean;

@@ -4,53 +4,24 @@
  *
  * It decides nothing that is stored, and sends no request: sdk/worker/delivery/activation.ts stores the run, and runs its steps.
  */
-import { needsSchema, schemaOf } from "../accepts.js";
-import {
-  adoptStepVars,
-  brokenBy,
-  bugOfStep,
-  hasBegunAround,
-  isBuiltIn,
-  isOver,
-  leftoversIn,
-  mayRetry,
-  noteFailedAttempt,
-  noteRecorded,
-  repeatFailure,
-  repeatInterruption,
-  restartIteration,
-  step,
-  takeTurn,
-  unaskedWork,
-  unchanged,
-  type ArrivedEnd,
-  withoutValue,
-  type Commit,
-  type Delivery,
-  type OpenStep,
-  type OperationAnswer,
-  type Rewind,
-  type Run,
-  type Span,
-  type StepResult,
-  type Turn,
-} from "../../interpreter/for-code.js";
 import type { ResultOut } from "../../../protocol/http/responses.js";
 import type { StepNotes, Stored, WrittenError } from "../../../runs/format/run.js";
+import { adoptStepVars, brokenBy, bugOfStep, hasBegunAround, isBuiltIn, isOver, leftoversIn, mayRetry, noteFailedAttempt, noteRecorded, repeatFailure, repeatInterruption, restartIteration, step, takeTurn, unaskedWork, unchanged, withoutValue, type ArrivedEnd, type Commit, type Delivery, type OpenSelect, type OpenStep, type OperationAnswer, type Rewind, type Run, type Span, type StepResult, type Turn } from "../../interpreter/for-code.js";
 import { unshelved } from "../../values/codecs/coding.js";
 import { readError, SlctError, writeError } from "../../values/errors.js";
 import { readable, writeThrown } from "../../values/frames.js";
 import { intercept } from "../../values/intercept.js";
 import { shelvedIn, type ShelvedValues } from "../../values/stored/shelf.js";
-import { bugOf, failsRun, causesOf } from "./thrown.js";
-import { compensate } from "./compensations.js";
-import { Instance } from "./instance.js";
-import { groupOffers } from "../operations/joined-offers.js";
+import { needsSchema, schemaOf } from "../accepts.js";
+import { memberOfAll, type AsyncCall } from "../guard/async-calls.js";
 import { makeContext } from "../make-context.js";
 import { takeAbandoned } from "../operations/requests.js";
-import type { Settings } from "./settings.js";
 import { notesOf, notesWarning } from "../steps/notes.js";
 import { isNeverRetried, never } from "../steps/step.js";
+import { compensate } from "./compensations.js";
+import { Instance } from "./instance.js";
+import type { Settings } from "./settings.js";
+import { bugOf, causesOf, failsRun } from "./thrown.js";
 
 export class Runner {
   readonly run: Run;
@@ -340,3 +311,21 @@ async function withShelvedResult(answer: Given, shelf: ShelvedValues | undefined
 }
 
 type Given = Extract<OperationAnswer, { readonly entry: unknown }>;
+
+/**
+ * Groups the offers that one `Promise.all` awaits, so that they share their commits: see sdk/interpreter/commit/selects.ts.
+ *
+ * Call it at the end of a turn, because a function may make its offer before `Promise.all` gets its promise.
+ * @param offers the offers of this turn with their calls. This function empties the map
+ */
+function groupOffers(offers: Map<OpenSelect, AsyncCall | undefined>): void {
+  if (offers.size === 0) return;
+  const groups = new Map<unknown, string>();
+  for (const [member, [only, other]] of Map.groupBy(offers.keys(), (offer) => memberOfAll(offers.get(offer)))) {
+    // Two offers of one function may race with each other.
+    if (member === undefined || only === undefined || other !== undefined) continue;
+    only.group = groups.get(member.all) ?? only.op;
+    groups.set(member.all, only.group);
+  }
+  offers.clear();
+}

@@ -2,54 +2,31 @@
  * `slct backup` and `slct restore`. After an error, neither leaves a file behind.
  */
 import { createWriteStream, existsSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { resolve } from "node:path";
-import { releaseCommand } from "../../../protocol/http/holds.js";
-import { quoted } from "../output/suggestions.js";
+import { dirname, join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { BackupFolder } from "../../../cluster/backup/folder.js";
 import { readContents, type Contents } from "../../../cluster/backup/offline/contents.js";
+import { rescue } from "../../../cluster/backup/offline/rescue.js";
 import { move, syncDirectory } from "../../../cluster/disk/directory.js";
 import { withScratch } from "../../../cluster/disk/scratch.js";
-import { checkUnused, restoreNode, type Inspected, type NewNode } from "../../../cluster/snapshots/restore.js";
-import { rescue } from "../../../cluster/backup/offline/rescue.js";
+import { openObjectStore } from "../../../cluster/object-store/open.js";
+import { placeKeys } from "../../../cluster/settings/rules.js";
+import { checkUnused, restoredMarkOf, restoreNode, type Inspected, type NewNode } from "../../../cluster/snapshots/restore.js";
+import { settingRows } from "../../../protocol/http/config.js";
+import { releaseCommand } from "../../../protocol/http/holds.js";
 import { SlctError } from "../../../sdk/client.js";
-import { ConfigError, parseConfig } from "../../node/config/config.js";
 import { newEmbeddedNode } from "../../embedded/new-node.js";
+import { ConfigError, parseConfig } from "../../node/config/config.js";
 import { flagOf, variableOf } from "../../node/config/options.js";
-import { remove } from "./removal.js";
-import {
-  certainLacks,
-  checkValues,
-  checkWhole,
-  lacksText,
-  saveValues,
-  sourceOfDirectory,
-  sourceOfNodes,
-  sourceOfStores,
-  sourcesOfFile,
-  stageValues,
-  type Gathered,
-  type Places,
-} from "./values.js";
-import {
-  fetchArchive,
-  isStoreUrl,
-  lackAdvice,
-  outsideOf,
-  outsideText,
-  placesOf,
-  verify,
-  withArchive,
-  type Moment,
-  type Source,
-} from "./continuous.js";
 import { exits, noteOf, Stopped, Unfinished, UsageError } from "../errors.js";
-import { readSettings } from "../setup/init.js";
 import type { Invocation } from "../invocation.js";
-import { checkNewId } from "./new-cluster-id.js";
 import type { Output } from "../output/output.js";
-import { optionsText, type NewSettings } from "./restored-options.js";
+import { quoted } from "../output/suggestions.js";
+import { readSettings } from "../setup/init.js";
 import type { Shell } from "../shell.js";
+import { fetchArchive, isStoreUrl, lackAdvice, outsideOf, outsideText, placesOf, verify, withArchive, type Moment, type Source } from "./continuous.js";
+import { remove } from "./removal.js";
+import { certainLacks, checkValues, checkWhole, lacksText, saveValues, sourceOfDirectory, sourceOfNodes, sourceOfStores, sourcesOfFile, stageValues, type Gathered, type Places } from "./values.js";
 
 const downloadsMax = 3;
 /** The response to a backup request can take this long, because the node first writes its records to its disk. */
@@ -337,4 +314,76 @@ export function described({ file, header, trailer, configuration }: Inspected): 
   const members = configuration.members.map(({ id }) => id).join(", ");
   const at = new Date(header.nowMs).toISOString();
   return `${file}: ${trailer.records} records of cluster ${header.clusterId} (${members}) at index ${header.index}, ${at}`;
+}
+
+/** A restore must also work while the store is down, so it does not wait longer for this check. */
+const lookMsMax = 5000;
+
+/**
+ * Checks that the cluster ID of a restore is new. A cluster cannot back up to the folder of an earlier one with its ID.
+ *
+ * @throws ConfigError if the new cluster could certainly make no backup
+ */
+async function checkNewId(
+  contents: Contents,
+  source: Source,
+  { node: { clusterId }, variables }: { readonly node: NewNode; readonly variables: Readonly<Record<string, string>> },
+): Promise<void> {
+  const backupTo = variables[variableOf("backupTo")];
+  const url = backupTo ?? source.url;
+  // The restore itself refuses the ID of the old cluster.
+  if (!isStoreUrl(url) || contents.seed === undefined || clusterId === contents.header.clusterId) return;
+  const folder = await backupAt({ ...source, url }, clusterId).catch((error: unknown) => {
+    process.stderr.write(noteOf(`warning: cannot check that the ID ${clusterId} is new: ${(error as Error).message}`));
+  });
+  if (folder?.mark === undefined) return;
+  const advice = "a cluster ID that you have never used";
+  if (backupTo !== undefined && folder.mark !== restoredMarkOf(contents, contents.seed, clusterId))
+    throw new ConfigError([`${folder.url} is the backup of another cluster with this ID: give the new one ${advice}`]);
+  // The other nodes of this restore may run already, and have made that backup.
+  process.stderr.write(
+    noteOf(
+      `warning: a cluster ${clusterId} has run before, and has its backup at ${folder.url}`,
+      `Unless this node belongs to that cluster, restore again with ${advice}`,
+    ),
+  );
+}
+
+async function backupAt({ url, env, signal }: Source, clusterId: string): Promise<BackupFolder> {
+  const folder = new BackupFolder({
+    store: openObjectStore(url, env),
+    prefix: `${clusterId}/`,
+    keys: [],
+    signal: AbortSignal.any([signal, AbortSignal.timeout(lookMsMax)]),
+  });
+  const newest = (await folder.snapshots()).at(-1);
+  // The folder learns the mark even from an object that it cannot decrypt.
+  if (newest !== undefined) await folder.getSnapshot(newest).catch(() => undefined);
+  return folder;
+}
+
+interface NewSettings {
+  /** The variables of the new node, as far as the command knows them. */
+  readonly variables: Variables;
+  readonly isEmbedded: boolean;
+}
+
+/**
+ * Tells the operator of a restore which stores the new cluster takes from its backup.
+ *
+ * Empty if the new node names all stores that the old cluster had.
+ */
+function optionsText({ settings, needs }: Contents, { variables, isEmbedded }: NewSettings): string {
+  const isAbsent = (option: string) => variables[variableOf(option)] === undefined;
+  // An embedded node keeps its values in its folder, unless its program names a store.
+  const kept = placeKeys
+    .filter((key) => Boolean(settings[key]) && isAbsent(key) && !(isEmbedded && key === "valuesTo"))
+    .map((key) => `${isEmbedded ? key : settingRows[key].flag} ${settings[key]}`);
+  const receiver = isEmbedded ? "embed" : "its nodes";
+  const keptText = `the new cluster has the settings of the backup. It also uses these, unless you give ${receiver} others, or empty ones, at the first start:`;
+  const lacksStore = needs.length > 0 && !isEmbedded && !settings.valuesTo && isAbsent("valuesTo");
+  return [
+    kept.length === 0 ? "" : noteOf(keptText, ...kept),
+    lacksStore ? noteOf("the runs have large values, so give the new nodes --values-to with any URL") : "",
+  ].join("");
 }

@@ -1,20 +1,22 @@
 /**
  * What a worker has declared, as definitions of the TypeScript SDK.
  */
-import type { Json } from "../../../protocol/http/responses.js";
 import { present } from "../../../protocol/frozen/present.js";
-import { batch, debounce } from "../../../sdk/library/windows.js";
+import type { Json } from "../../../protocol/http/responses.js";
 import { scheduler } from "../../../sdk/library/schedules/scheduler.js";
-import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { OwnContext } from "../../../sdk/workflow/replay/instance.js";
-import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
-import { workflow } from "../../../sdk/workflow/workflow.js";
+import { batch, debounce } from "../../../sdk/library/windows.js";
 import { hostReadBytesMax } from "../../../sdk/values/codecs/coding.js";
+import { SlctError } from "../../../sdk/values/errors.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
+import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
+import type { OwnContext } from "../../../sdk/workflow/replay/instance.js";
+import { workflow } from "../../../sdk/workflow/workflow.js";
 import { queuesFor } from "./activities.js";
 import { Execution, type Surroundings } from "./execution/execution.js";
-import { askForFields } from "./fields.js";
-import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./protocol/messages.js";
 import { targetOf, type HostedWorkflow } from "./execution/starts.js";
+import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./protocol/messages.js";
+import { wrong } from "./protocol/schemas.js";
+import type { Link } from "./session/link.js";
 
 /** @throws SlctError, RangeError or TypeError for a wrong declaration */
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyDefinition[] {
@@ -69,4 +71,24 @@ function limitOf<Value>(declared: DeclaredLimit<Value>): Keyed<never, Value> & D
   const { Limit, Key, Weight, KeyDefault, WeightDefault, Name, Full } = declared;
   const defaults = present({ keyDefault: KeyDefault, weightDefault: WeightDefault });
   return { limit: Limit, ...present({ keyField: Key, weightField: Weight, name: Name, full: Full }), ...defaults };
+}
+
+/**
+ * Asks the worker for the fields of an encoded input that limits read. The host gets nothing else of that input.
+ *
+ * @returns an input that has only these fields. @throws SlctError if the worker cannot read the input, or the session ends
+ */
+async function askForFields(link: Link, Value: Json, Fields: readonly string[]): Promise<Json> {
+  const fields = await new Promise<Json | undefined>((resolve, fail) =>
+    link.ask((N) => JSON.stringify({ Is: "fields", N, Value, Fields }), {
+      fail,
+      take: (message) => {
+        if (message.Is !== "fields") throw wrong(`question ${message.N} needs fields, not ${message.Is}`);
+        resolve(message.Value);
+        return true;
+      },
+    }),
+  );
+  if (fields === undefined) throw new SlctError("bad_answer", "no codec of this worker reads the input");
+  return fields;
 }

@@ -4,21 +4,22 @@
  * One message lists everything that is wrong, and contains no secret. The options themselves are in src/node/config/options.ts.
  */
 import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
-import { present } from "../../../protocol/frozen/present.js";
-import type { ApiLimits } from "../../../api/rules.js";
+import { isIP } from "node:net";
 import { resolve } from "node:path";
-import type { Given, NodeConfig } from "../../../cluster/config.js";
-import { parseAllow } from "../../../cluster/callbacks/guard.js";
+import { parseArgs } from "node:util";
+import type { ApiLimits } from "../../../api/rules.js";
 import { urlHost } from "../../../api/wire/addresses.js";
+import { parseAllow } from "../../../cluster/callbacks/guard.js";
 import { entryBytesMax } from "../../../cluster/codec.js";
+import type { Given, NodeConfig } from "../../../cluster/config.js";
 import { openObjectStore } from "../../../cluster/object-store/open.js";
+import { splitHostPort } from "../../../cluster/peers/dialer.js";
+import { present } from "../../../protocol/frozen/present.js";
 import { nearest } from "../../../protocol/near.js";
 import { readBackupKeys } from "../backup-keys.js";
-import { exposuresOf } from "./exposure.js";
+import { absoluteUrl, isInside, localValuesOf, type StoreOptions } from "../stores.js";
 import { SecretError, type Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
-import { absoluteUrl, isInside, localValuesOf, type StoreOptions } from "../stores.js";
 
 export interface Config {
   readonly node: NodeConfig;
@@ -402,4 +403,27 @@ function hint(name: string, known: Iterable<string>, before: string): string {
 /** Hides secrets, because a user may have written one in the wrong place. */
 function shown(written: string): string {
   return JSON.stringify(written.replace(/whsec_[^\s,"']+/g, "whsec_…"));
+}
+
+/**
+ * Finds the ports that a node would serve to a network without protection. Such a node starts only with `--open`.
+ *
+ * One text for each such port, which says what to do. @param peer this node's address among the members
+ */
+function exposuresOf({ open, host, tokensFile, peerListen, peerKeyFile }: Values, peer: string): string[] {
+  const links = peerListen ?? peer;
+  const exposed = [
+    tokensFile === undefined &&
+      !isLoopback(host) &&
+      `anyone who reaches the API at ${host} could read and change all runs. Give --tokens-file`,
+    peerKeyFile === undefined &&
+      !isLoopback(splitHostPort(links).host) &&
+      `anyone who reaches ${links} could join the cluster and get its data. Give --peer-key-file`,
+  ];
+  const advice = "which slct init makes, or --open if you trust this network";
+  return open ? [] : exposed.filter((text) => text !== false).map((text) => `${text}, ${advice}`);
+}
+
+function isLoopback(host: string): boolean {
+  return /^(localhost|\[?::1\]?)$/i.test(host) || (isIP(host) === 4 && host.startsWith("127."));
 }

@@ -9,7 +9,6 @@ import { workerOf } from "../../../api/wire/query.js";
 import { SlctError } from "../../../protocol/errors.js";
 import type { TaskOut } from "../../../protocol/http/runs.js";
 import type { TestCluster } from "../test-cluster.js";
-import { Pollers } from "./pollers.js";
 import { Timekeeper } from "./timekeeper.js";
 
 /** These headers are not passed on, because they describe one connection, or the page guard has checked them. */
@@ -156,4 +155,33 @@ function waitMsOf(req: Request): number | undefined {
 function headOf(res: Outgoing, { status, headers }: Response): Outgoing {
   for (const [name, value] of headers) if (!ownHeaders.has(name)) res.setHeader(name, value);
   return res.status(status);
+}
+
+/** What the workers of activities are busy with, so that virtual time waits for them. Only their requests tell it. */
+class Pollers {
+  /** By worker: the paths that it is about to poll again, and the locks of its tasks. */
+  readonly #busy = new Map<string, Set<string>>();
+
+  get running(): number {
+    return [...this.#busy.values()].reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** A poll has arrived. */
+  polls(worker: string, path: string): void {
+    this.#busy.get(worker)?.delete(path);
+  }
+
+  /** A poll has got its response. The worker's next one may bring more. */
+  got(worker: string, path: string, tasks: readonly Pick<TaskOut, "Lock">[]): void {
+    this.#busy.set(worker, new Set([...(this.#busy.get(worker) ?? []), path, ...tasks.map(({ Lock }) => Lock)]));
+  }
+
+  /** The task has ended, or its lease is lost. */
+  ended(worker: string, lock: string): void {
+    this.#busy.get(worker)?.delete(lock);
+  }
+
+  forget(worker: string): void {
+    this.#busy.delete(worker);
+  }
 }

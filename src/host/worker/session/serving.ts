@@ -2,22 +2,22 @@
  * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the heartbeats.
  */
 import { present } from "../../../../protocol/frozen/present.js";
+import type { StateOut } from "../../../../protocol/http/responses.js";
 import { restoreOf } from "../../../../sdk/client/runs/access.js";
-import type { AnyDefinition } from "../../../../sdk/workflow/definition.js";
-import type { Level } from "../../../../sdk/workflow/log.js";
 import { isSlctError, SlctError } from "../../../../sdk/values/errors.js";
 import { assemble, type WorkerParts } from "../../../../sdk/worker/assemble.js";
-import type { Logger } from "../../../../sdk/worker/telemetry/logger.js";
 import { settingsOf } from "../../../../sdk/worker/options.js";
 import { Registry } from "../../../../sdk/worker/registry.js";
 import type { SessionRequests } from "../../../../sdk/worker/requests.js";
-import type { Connection } from "./connect.js";
-import { leasingWhileAlive } from "./leasing.js";
-import type { Link } from "./link.js";
-import type { Hello, Report } from "../protocol/messages.js";
-import { observerOf, reportLoad } from "./reports.js";
+import type { Logger } from "../../../../sdk/worker/telemetry/logger.js";
+import type { AnyDefinition } from "../../../../sdk/workflow/definition.js";
+import type { Level } from "../../../../sdk/workflow/log.js";
 import { withScheduler } from "../definitions.js";
+import type { Hello, Report } from "../protocol/messages.js";
 import { declareSchedules } from "../schedules.js";
+import type { Connection } from "./connect.js";
+import type { Link } from "./link.js";
+import { observerOf, reportLoad } from "./reports.js";
 import { Strays } from "./strays.js";
 import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
 
@@ -153,4 +153,36 @@ function loggerOf(log: ServingOptions["log"], { Activities }: Hello): Logger {
     log(level, stack === undefined ? String(text) : `${String(text)}\n  ${stack}`);
   };
   return { debug: () => undefined, info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+/**
+ * Keeps the host from taking runs for a worker that the service takes for dead.
+ *
+ * A node ends the leases of a worker whose heartbeats have stopped, and each new lease at once. Every such lease costs its run one
+ * of its task deliveries. The host has no clock of its own for this. When it gets a run again that it still holds, it follows
+ * that verdict, and asks for no further lease until the worker has spoken.
+ *
+ * @param holds whether the session has this run
+ */
+function leasingWhileAlive(send: SessionRequests, link: Link, holds: (id: string) => boolean): SessionRequests {
+  let spoken: Promise<void> | undefined;
+  const lease: SessionRequests = async (call, options) => {
+    if (spoken) await untilAborted(spoken, options.signal);
+    const answer = (await send(call, options)) as StateOut | readonly StateOut[];
+    const hasLostLease = [answer].flat().some(({ ID, Attempt = 1 }) => Attempt > 1 && holds(ID));
+    if (hasLostLease) spoken ??= link.untilHeard().then(() => (spoken = undefined));
+    return answer;
+  };
+  return (call, options) => (call.kind === "poll" || call.kind === "lock" ? lease : send)(call, options);
+}
+
+function untilAborted(wait: Promise<void>, signal: Parameters<SessionRequests>[1]["signal"]): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason as Error);
+    signal.addEventListener("abort", abort);
+    void wait.then(() => {
+      signal.removeEventListener("abort", abort);
+      resolve();
+    });
+  });
 }
