@@ -30,7 +30,7 @@ import { checkNotHidden } from "../ancestors.js";
 import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, possibleDebtor, repeatedDebtors } from "./descendants.js";
 import { openDescendants, type OpenDescendants } from "./open-descendants.js";
-import { sharedChildren } from "./shared.js";
+import { sharedChildren } from "./inherited.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
