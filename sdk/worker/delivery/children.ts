@@ -1,7 +1,4 @@
-/**
- * A child with a key from the code may have existed before the call. If another run has started it, it belongs to that
- * run, and does not end with a scope or a map of this one.
- */
+/** Reads the children whose IDs the code has chosen, because such a child may have existed before the call. */
 import { isRunData } from "../../../runs/format/format.js";
 import { runOf } from "../../../runs/format/run.js";
 import { conflictText } from "../../../runs/format/values/input-hash.js";
@@ -16,7 +13,10 @@ import type { LeaseHandle } from "./lease-handle.js";
 /** The most children that are read at the same time. */
 const parallelMax = 16;
 
-/** Call this before a commit, so that the commit cancels only the children of this run. */
+/**
+ * A child that another run has started belongs to that run, and does not end with a scope or a map of this one.
+ * Call this before a commit, so that the commit cancels only the children of this run.
+ */
 export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const ids = namedToCancel(run);
   const foreign = await foreignChildren(run, ids, lease, runtime);
@@ -49,9 +49,6 @@ async function parentOf(id: string, { client, signal }: LeaseHandle, { codecs }:
   return isRunData(data) ? runOf(data)?.parent : undefined;
 }
 
-/** The most children of one commit that are read at a time. */
-const readsMax = 16;
-
 /**
  * A child with an ID from the code may exist already. If it was started with another input, the code gets the error `exists`,
  * because it would otherwise take the result for that input as its own.
@@ -63,8 +60,8 @@ export async function compareInputs({ effects }: Commit, lease: LeaseHandle, run
   const runs = access && encodedRuns({ ...access, codecs: runtime.codecs }, { signal: lease.signal });
   const { readBytesMax } = runtime.codingFor(lease);
   const starts = namedStarts(effects);
-  for (let at = 0; runs && at < starts.length; at += readsMax) {
-    const compared = starts.slice(at, at + readsMax).map(async (effect) => {
+  for (let at = 0; runs && at < starts.length; at += parallelMax) {
+    const compared = starts.slice(at, at + parallelMax).map(async (effect) => {
       const message = conflictText(effect.spawn.id, await runs.conflictOf(effect.spawn, { readBytesMax }));
       return message === undefined ? [] : [{ effect, error: { message, code: "exists" } }];
     });
