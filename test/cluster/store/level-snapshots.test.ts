@@ -2,7 +2,7 @@
  * No snapshot of LevelDB is open during a write, because LevelDB 1.20 could return deleted records later. Checks and
  * views work without one.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -50,7 +50,7 @@ test("a write waits for iterators, and iterators for a write", async () => {
 test("only two files open iterators or snapshots of the store's LevelDB", () => {
   const dir = join(import.meta.dirname, "../../../cluster/store");
   const opens = (file: string) => /db\.(iterator|snapshot)\(/.test(readFileSync(join(dir, file), "utf8"));
-  const users = readdirSync(dir).filter(opens);
+  const users = globSync("**/*.ts", { cwd: dir }).filter(opens);
   expect(users.sort()).toEqual(["level-records.ts", "view.ts"]);
 });
 
