@@ -1,5 +1,5 @@
 /**
- * Ends the leases of a worker that has stopped sending heartbeats (docs/decisions/036-pulses.md).
+ * Ends the leases of a worker that has stopped sending heartbeats (docs/decisions/036-heartbeats.md).
  *
  * The node that got the last heartbeat watches the worker. It tells the others, which stop watching when they are told
  * a second time.
