@@ -49,7 +49,7 @@ const ofRuns = [
   ["the open waits and timers of a run, besides its calls", count(selectsMax - 1), "The run is paused."],
   ["the items of a map", `${count(itemsMax)}, and ${count(concurrencyMax)} at a time`, "The run is paused."],
   ["the nesting of branches and loops", `${opLengthMax} characters in the name of an operation`, "The run is paused."],
-  ["the unread signals of a run", count(unreadSignalsMax), "400 `too_many`"],
+  ["the unread signals of a run, for each name", count(unreadSignalsMax), "400 `too_many`"],
   ["the listed values of a run, with those of earlier runs with its ID", count(unreadMax), "The run is paused."],
 ];
 
