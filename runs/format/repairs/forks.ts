@@ -17,7 +17,7 @@ export interface ForkRecord {
 export interface Reversal {
   readonly by: string;
   readonly t: number;
-  /** The result of {@link seedMark}. Two runs share their copied work only while they have the same seed. */
+  /** The fingerprint of that run's seed. Two runs share their copied work only while they have the same seed. */
   readonly seed: string;
   /** The epochs in which the code of that run has registered its compensations. */
   readonly epochs: readonly number[];

@@ -2,8 +2,8 @@
  * Failed compensations, which stored data calls `owed`. A retry of a run with a failed compensation finishes that
  * compensation, and does nothing else.
  *
- * This file decides what that retry changes in the journal. sdk/interpreter/interruption/compensation.ts says how a worker continues
- * from there.
+ * Each failed compensation leaves a mark in the journal. The retry removes the failure and flags the mark, and a worker
+ * then replays up to that mark and continues the compensation.
  */
 import { mayOweUnmarked, unmarkedFailures } from "../../../migrations/runs/compensations.js";
 import { errorOf, readAs, closedChannelOf, sharedLength } from "../format.js";
@@ -48,7 +48,10 @@ export function owedBy(done: DoneData): Owed | undefined {
   return entry && { error: errorOf(entry) as WrittenError, op: entry.op, is: entry.is };
 }
 
-/** The run that a retry continues, if the end has kept it. A run in `ran` can only finish its compensations. */
+/**
+ * The run that a retry continues, if the end has kept it. The field `ran` has a run that may only finish its
+ * compensations.
+ */
 export function retriedRun(done: DoneData): DoneData["run"] {
   const mayOwe = done.owed ? !done.owed.isFinal : mayOweUnmarked(done);
   return mayOwe ? runOf(done) : done.run;

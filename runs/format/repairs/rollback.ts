@@ -1,6 +1,4 @@
-/**
- * What a repair keeps of a journal, and what it removes. rules/rewind/rollback.ts and owed.ts decide that.
- */
+/** The type that says what a repair keeps of a journal, and what it removes. */
 import type { JournalEntry, RunningData } from "../run.js";
 
 export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {

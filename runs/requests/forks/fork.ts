@@ -104,7 +104,7 @@ export async function previewFork(service: StateApi, id: string, options: ForkOp
 interface Identity {
   /** The ID of the fork, with its namespace. */
   readonly id: string;
-  /** See {@link RunningData.request}. */
+  /** The fingerprint of the request that makes the fork, by which a repetition is recognized. */
   readonly request: string;
 }
 
@@ -272,7 +272,9 @@ async function store(
   await service.patchState(ID, { ...content, Lock, Add: Selects });
 }
 
-/** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */
+/**
+ * A long journal takes several requests. Until the last one, the new run counts as failed, so that no worker takes it.
+ */
 const unfinished = {
   result: { error: { message: "the fork is not complete: repeat the request", code: "unfinished_fork" } },
   status: "failed",

@@ -242,10 +242,9 @@ function valuesOf(
 }
 
 /**
- * An operator stops a workflow by setting one of its limits to 0, and a deployment must not end that stop. So a
- * definition that lacks the stopped limit names it in `Stops`, and its runs still wait there.
- *
- * Adds the stops that the definition's own limits would bypass. A shared limit counts only if the workflow has it now.
+ * Adds to a definition the stops that its own limits would bypass. An operator stops a workflow by setting one of its
+ * limits to 0, and a deployment must not end that stop. So a definition that lacks the stopped limit names it in
+ * `Stops`, and its runs still wait there. A shared limit counts only if the workflow has it now.
  * @param list the stored definitions of its type
  */
 function withStops(definition: DefinitionOut, list: Definitions, rules: readonly Rule[]): DefinitionOut {

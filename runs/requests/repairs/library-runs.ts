@@ -16,7 +16,10 @@ import type { RunView } from "../../views/summary.js";
 import type { StateApi } from "../service.js";
 import { journalPage, journalPages } from "../states.js";
 
-/** The operation of the loop in sdk/library/windows.ts. Its carry has the rule of the open window. */
+/**
+ * The operation of the loop in the workflow of a batch or a debounce. The state of that loop has the rule of the open
+ * window.
+ */
 const windowLoop = "1.1";
 const ruleFields = ["quietMs", "waitMs", "most"];
 

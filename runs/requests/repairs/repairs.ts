@@ -16,7 +16,7 @@ import { retryOrTryNow } from "./try-now.js";
 interface Asked extends Pick<RepairOptions, "by" | "requestId"> {
   readonly verb: RepairVerb;
   readonly id: string;
-  /** Nobody has looked at this run. */
+  /** A filter has found this run, so no person has looked at its risks. */
   readonly isByFilter?: boolean;
   /** Refuses the run if it no longer matches the query that has found it. */
   readonly checkMatch?: RepairOptions["checkRun"];

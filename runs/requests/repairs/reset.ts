@@ -15,7 +15,10 @@ import type { StateApi } from "../service.js";
 import { checkReadable } from "../states.js";
 
 export interface ResetOptions extends RewindOptions {
-  /** An operation, the name of a step or a called run, or `start`. See {@link pointFor} for its default. */
+  /**
+   * An operation, the name of a step or a called run, or `start`. Only a reset to another version may leave it out, if
+   * the run has not begun or has not continued since its last reset.
+   */
   readonly from?: string | undefined;
   readonly version?: string | undefined;
 }

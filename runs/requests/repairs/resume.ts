@@ -24,7 +24,7 @@ import type { StateApi } from "../service.js";
 import { checkReadable, endedError, hasEnded, ignoring } from "../states.js";
 
 export interface ResumeOptions extends RepairOptions {
-  /** Nobody has looked at this run, so the resume cannot accept a risk. */
+  /** A filter has found this run, so no person has looked at it, and the resume cannot accept a risk. */
   readonly isByFilter?: boolean;
 }
 
@@ -49,7 +49,8 @@ export async function resumeRun(service: StateApi, id: string, given: ResumeOpti
     const isPausedAs = (code: PauseCode) => state.PausedReason?.startsWith(pauseReason(code, "")) === true;
     const acceptsRisk = options.isForced === true || options.accepted !== undefined;
     if (acceptsRisk && isPausedAs("code_changed")) checkReadable(service, view);
-    // If the worker has named no leftovers, the next one does that.
+    // Leftovers are the recorded operations that the code does not ask for. If this worker has listed none, the next
+    // one does.
     const hasLeftovers = isPausedAs("code_changed") && Boolean(view.run?.followed?.length);
     // A worker has found a risk of a child that had not ended at the time of the retry.
     const hasRefusedChild = isPausedAs("refused") && cause === undefined && view.run?.gaps?.checks !== undefined;

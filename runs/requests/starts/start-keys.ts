@@ -1,6 +1,6 @@
 /**
- * Asks the service for the idempotency keys of a new run, so that they survive a restore. The service writes their seed
- * over the second half of the run's seed (select/states/generations.ts).
+ * Asks the service for the idempotency keys of a new run, so that they survive a restore. The service derives their
+ * seed from the run's ID and input, and writes it over the second half of the run's own seed.
  */
 import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
 import { isHidden, withoutKey } from "../../../protocol/large-values.js";

@@ -63,8 +63,8 @@ export function hasChanges(run: Run): boolean {
 }
 
 /**
- * Builds the next commit, and leaves the run as it is. The input `stored` changes the run when the service has the
- * commit.
+ * Builds the next commit, and leaves the run as it is. The run changes only when the worker reports, with the input
+ * `stored`, that the service has the commit.
  * @throws SlctError `not_durable`, `too_large`
  */
 export function commitOf(run: Run, input: CommitInput): Commit {
@@ -104,7 +104,10 @@ function markOf(run: Run): Mark | undefined {
   return endStatusOf(result, isCancelled(run)) === "cancelled" ? "cancelled" : undefined;
 }
 
-/** Whether the next commit is cheaper, or makes later ones cheaper, if the journal is that of the state. */
+/**
+ * Whether the journal should move from `Data` into the journal of the state, because that makes this commit or later
+ * ones cheaper.
+ */
 export function needsJournal(run: Run): boolean {
   const { journal, data } = run;
   if (journal.isApart) return false;
@@ -142,7 +145,7 @@ function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
   const vars = storedVars(run.vars);
   const effects = [...unstored.effects.values()];
   const common = {
-    // No step runs after the final commit, so none must be announced.
+    // A step with one attempt is stored as begun before it runs. No step runs after the final commit.
     begun: keepsLease ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
     mark: markOf(run),
     ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
@@ -189,8 +192,8 @@ function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
 const nextMax = 8;
 
 /**
- * The steps that are expected to begin right after the open waits: see sdk/interpreter/steps/keys.ts. A step that the run has had already
- * cannot come again.
+ * The steps that are expected to begin right after the open waits. A commit names them in advance, so that they can
+ * begin without a further write. A step that the run has had already cannot come again.
  */
 function nextOf(run: Run, add: Draft["add"], keepsLease: boolean): Pick<RunningData, "next"> | undefined {
   const known = [...(run.origin.firstSteps ?? [])].filter((one) => !run.journal.get(one.slice(0, one.indexOf(" "))));
@@ -245,7 +248,7 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeli
   const { keeps } = run.ending;
   if (keeps === "nothing" || (!mayContinue(run) && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
-  // The empty list tells a rewind that the failure of a map has aborted no step.
+  // An empty list tells a repair that no step was aborted when an item of a map failed.
   const aborted = hasFailedItem(last) && { aborted: last.aborted ?? [] };
   const stored = { ...writeRun(last), ...aborted, ...(data.raw && { raw: data.raw }) };
   const compensated = hasCompensated(run) && { undone: true as const };

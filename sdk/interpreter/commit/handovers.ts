@@ -1,8 +1,9 @@
 /**
- * What a commit tells the service about shared channels.
+ * What a commit tells the service about shared channels. An offer is a select that sends or receives at one.
  *
- * The service suspends the offers of a run until a commit has seen each of its results. So a commit names the results that
- * the code has handled, as soon as that matters. It also returns the values that no code has got, and its last one lists those that are unread.
+ * When a run gets any result, the service suspends its offers until a commit confirms that the code has handled that
+ * result. So a commit names the handled results as soon as an offer waits for that. It also returns the values that no
+ * code has got to their channels, and the last commit lists those that are unread.
  */
 import { caseOps } from "../../../protocol/http/case-ops.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
@@ -37,7 +38,8 @@ export function withHandovers(run: Run, body: Request["body"], keepsLease: boole
   const stays = (id: string) => !returned.has(id);
   const seen = namesSeen ? [...run.selects.unnamed].filter(stays) : [];
   if (returned.size > 0) Object.assign(body, { Cancel: body.Cancel?.filter(stays), Return: [...returned] });
-  // If the worker dies, the run is delivered again only if it has a result. A returned one leaves the state.
+  // If the worker dies, the run is delivered again only if its state has a result. Returning a value removes its
+  // result.
   if (keepsLease && returned.size > 0 && results.every(({ Select }) => returned.has(Select))) {
     const wake = { ID: retrySelect(startSelect, run.commits.turns + 1), Cases: [{ Op: caseOps.default }] };
     Object.assign(body, { Add: [...(body.Add ?? []), wake] });

@@ -188,7 +188,7 @@ export function noteUncalled(run: Run, step: OpenStep): void {
   run.notes.uncalled.add(step.op);
 }
 
-/** Call this when an attempt begins. That of an aborted step ends without a call. */
+/** Notes that this worker calls the function of a step. The attempt of an aborted step ends without a call. */
 export function noteCalled(run: Run, { op, aborted }: OpenStep): void {
   if (aborted === undefined) run.notes.uncalled.delete(op);
 }
@@ -208,7 +208,7 @@ export function noteOpenSteps(run: Run): void {
   for (const open of run.open.values()) {
     if (open.kind !== "step" || open.aborted || aborted.size >= abortedMax) continue;
     const { op, is, begunMs } = open;
-    // The end of the run keeps these two records, and a rewind reads them.
+    // The end of the run keeps `ended` and `retries`, which already tell a repair of these steps.
     if (ended.has(op) || retries.has(op)) continue;
     const attempt = begunMs === undefined ? { op, is } : begunOf(run, open);
     aborted.set(op, { ...attempt, after: completion });

@@ -37,7 +37,10 @@ export function fits(run: Run, value: unknown): boolean {
 /** A worker that leaves a broken run stores all outcomes in its data, and cannot split that commit. */
 const rescueWeightMax = 3 * 1024 * 1024;
 
-/** Whether that commit has room for this outcome too. It always has room for the first one. */
+/**
+ * Whether the commit with which a worker leaves a broken run has room for this outcome too. It always has room for the
+ * first one.
+ */
 export function fitsRescue({ unstored }: Run, entry: unknown): boolean {
   return unstored.ended.size === 0 || weightOf(unstored.size) + weigh(entry) <= rescueWeightMax;
 }

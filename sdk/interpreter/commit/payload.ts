@@ -75,7 +75,10 @@ function warningSize(bytes: number): number | undefined {
   return warningSizes.find((step) => bytes >= step);
 }
 
-/** A part that is larger than its whole request has gone to the store, so it is not to blame. A codec may pack it. */
+/**
+ * A part that is larger than its whole request has gone to the store for large values, or a codec has compressed it. So
+ * it has not caused the size.
+ */
 function bytesIn(requestBytes: number): (value: unknown) => number {
   return (value) => (bytesOf(value) > 2 * requestBytes ? 0 : bytesOf(value));
 }
@@ -148,7 +151,7 @@ function partsOf({ data, journal, vars, add, effects }: Commit): Part[] {
   if (run === undefined) return parts;
   parts.push({ name: "its input", value: run.input });
   const entries: readonly JournalEntry[] = journal?.add ?? run.journal ?? [];
-  // The service has taken a shelved result before, so that is not to blame.
+  // A shelved result has left the worker's memory after an earlier commit stored it, so it has not caused this refusal.
   for (const value of entries.filter((entry) => !shelvedIn(entry)))
     parts.push({ name: `${value.is} (operation ${value.op})`, value, op: value.op });
   for (const [op, value] of Object.entries(run.loops ?? {})) parts.push({ name: `the carry of loop ${op}`, value });

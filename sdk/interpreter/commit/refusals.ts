@@ -42,7 +42,7 @@ export type Refusal =
       readonly kind: "started";
       readonly conflicts: readonly { readonly effect: NamedStart; readonly error: WrittenError }[];
     }
-  /** A call would wait for ever. The worker finds this before it sends the commit: see sdk/interpreter/deadlocks.ts. */
+  /** A call to an object would wait for its own caller. The worker finds this before it sends the commit. */
   | { readonly kind: "deadlock"; readonly effect: Effect; readonly error: WrittenError };
 
 export type Remedy =
@@ -234,7 +234,7 @@ export interface Loss {
   readonly begun: readonly Pick<DueStep, "step" | "attempt">[];
   readonly why: string;
   readonly outgoing: Outgoing;
-  /** See {@link RunningData.sources}. */
+  /** Fingerprints of the functions of steps, by which corrected code is told from the code that has broken. */
   readonly sources: NonNullable<RunningData["sources"]>;
 }
 

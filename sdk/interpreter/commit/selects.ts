@@ -28,8 +28,8 @@ const exactTimersMax = 100;
 const watchedCallsMax = 256;
 
 /**
- * The selects that the service does not have yet, without those that wait for a lost place. `retakes` take those places
- * again, and go first.
+ * The selects that the service does not have yet. A repair takes away the run's places at limits, so the selects behind
+ * such a place are left out. `retakes` take those places again, and go first.
  */
 interface Queues {
   readonly retakes: readonly SelectBody[];
@@ -149,10 +149,12 @@ function first<T>(all: Iterable<T>, count: number): T[] {
 }
 
 /**
- * The handover of one offer suspends the other offers of its run until the next commit, because the code may stop them. It
- * cannot stop those that it awaits together with that one, as in a map. Such offers form a group, and share their commits.
+ * The group of an offer, which is a select at a shared channel: the group that the code has given it, or else the map
+ * in which it is the only offer of its item.
  *
- * The group that the code has given the offer, or else the map in which it is the only offer of its item.
+ * The handover of one offer suspends the other offers of its run until the next commit, because the code may stop them.
+ * It cannot stop those that it awaits together with that one. So the offers of one group stay active, and share their
+ * commits.
  */
 function groupOf(run: Run, offer: OpenSelect): string | undefined {
   if (offer.group !== undefined || run.code.maps.size === 0) return offer.group;

@@ -40,7 +40,7 @@ interface SpilledValue {
 /** The fields of the data, or of the frame of a loop, that spill together. */
 type Value = Readonly<Record<string, unknown>>;
 
-/** The most characters of JSON in an input or a carry that is kept in `Data`. */
+/** The most characters of JSON in an input, or in the state of a loop, that is kept in `Data`. */
 const inDataMax = 4 * 1024;
 /** After so many changes a value is stored whole again. */
 const changesMax = 500;
@@ -175,7 +175,7 @@ function without<Data extends StoredData>(data: Data, spilled: NonNullable<Store
   };
 }
 
-/** The change of the journal for the end of a run whose data has all its values again. */
+/** The change of the journal for the end of a run, when its spilled values have moved back into its data. */
 export function beside({ placed }: Spill, { keep, add }: JournalChange): JournalChange {
   return { keep: keep + placed.filter(({ at }) => at <= keep).length, add };
 }

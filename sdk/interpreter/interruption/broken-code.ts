@@ -109,7 +109,7 @@ export function wreckOfStored(data: RunningData, { results, selects, hasLostWork
   const lacksStart = mayOwe && data.journal.length === 0 && data.gaps === undefined;
   const start = lacksStart && results.find(({ Select }) => Select === startSelect);
   if (!start) return { ...wreck, mayOwe };
-  // A retry reaches that call only if the journal has the start.
+  // A retry replays up to `p.defer` only if the journal has the entry that starts the run.
   const added = [{ op: startSelect, is: startSelect, at: start.At, case: 0 }];
   return { ...wreck, added, mayOwe };
 }
@@ -131,8 +131,8 @@ export function brokenEndOf(
   const recorded = journal.find(({ op }) => op === cancelSelect);
   const entry = recorded ?? (fresh && { ...entryOf(fresh, cancelSelect), kept: true as const });
   const interruption = readAs(entry, "wait");
-  // The retry of a failed compensation replays the old interruption. That must not end it: it waits for corrected code,
-  // or for a new interruption.
+  // The retry of a failed compensation replays the old cancellation or timeout. That must not end the run again, which
+  // waits for corrected code or for a new interruption.
   if (entry === undefined || interruption === undefined || (data.retried?.isOwed && !fresh)) return undefined;
 
   const hasFailed = journal.some(({ op }) => op === marks.failed);
@@ -148,7 +148,7 @@ export function brokenEndOf(
     ...(received.length > 0 && { received }),
     journal: [...data.journal, ...added],
     partial: { selects: [] },
-    // Nothing has followed a new interruption. The leftovers of changed code stay listed.
+    // No work has followed a new interruption. Recorded work that changed code has left out stays listed.
     followed: data.followed ?? (recorded || hasFailed ? undefined : []),
   });
   const run = status === "failed" && !owes ? { forRetry: kept } : { forTimeline: kept };

@@ -20,8 +20,9 @@ import { epochOf } from "../rewind/epochs.js";
 import { isWork } from "../../../runs/rules/rewind/risks.js";
 
 /**
- * The epoch to which a `p.defer` belongs. One from before `defersFrom` has no effect, because it is for the work of that
- * time. An item of a map that has no such work is an exception: all that it compensates is done in the new epoch.
+ * The epoch to which a `p.defer` belongs. Each reset or fork with new keys begins an epoch. A `p.defer` from an epoch
+ * before `defersFrom` has no effect, because it is for the work of that time. An item of a map that has no such work is
+ * an exception: all that it compensates is done in the new epoch.
  */
 export function epochOfDefer(run: Run, scope: Scope): number {
   const { epoch = 0 } = epochOf(run, scope);
@@ -41,7 +42,10 @@ function scopesWithWorkBefore({ origin }: Run, defersFrom: number): ReadonlySet<
   return new Set(ops.flatMap((op) => Array.from(op.matchAll(/\./g), ({ index }) => op.slice(0, index))));
 }
 
-/** The most scopes whose counts the mark `undo` has. The outer ones come first. */
+/**
+ * The journal entry `undo` marks where the compensations begin. It has the operation counts of at most this many
+ * scopes, the outer ones first.
+ */
 const countedMax = 100;
 
 /** Notes the scope in which the code has called `p.defer`. */

@@ -1,9 +1,9 @@
 /**
- * Finds a received value that stopped code may have dropped, where unused-values.ts cannot decide about it.
+ * Finds a received value that stopped code may have dropped, if its branch does not show whether it has used the value.
  *
- * For example, a scope receives a payment, waits for an address, and times out. Only its local variables tell whether the
- * payment has been used. If it returned, it could be booked twice. So it counts as handled, and the finding `unread`
- * names it.
+ * For example, a scope receives a payment, waits for an address, and times out. Only its local variables tell whether
+ * the payment has been used. If it returned, it could be booked twice. So it counts as handled, and the finding
+ * `unread` names it.
  */
 import { caseOps } from "../../../protocol/http/case-ops.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";

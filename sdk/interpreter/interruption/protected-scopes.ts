@@ -15,12 +15,12 @@ export function endProtected({ ending }: Run, scope: Scope, { isBug }: { readonl
   if (ending.protectedScopes.delete(scope) && isBug) ending.hasCutScope = true;
 }
 
-/** Hosted code has met a bug while one of its shields was unfinished. */
+/** Notes that a workflow in another language has met a bug inside a protected part, such as `asyncio.shield`. */
 export function noteCutShield({ ending, phase }: Run): void {
   ending.hasCutScope ||= phase.is === "running";
 }
 
-/** Call it before a turn. A scope that has lost a select never reaches its end. */
+/** Forgets the protected scopes that have lost a select, because they never reach their end. Call it before a turn. */
 export function forgetStoppedScopes({ ending: { protectedScopes } }: Run): void {
   for (const scope of protectedScopes) if (hasEnded(scope)) protectedScopes.delete(scope);
 }

@@ -22,7 +22,10 @@ export function spares(run: Run, open: Open): boolean {
   return true;
 }
 
-/** Call it when the code no longer waits for an operation, and has not got its result. */
+/**
+ * Records that an interruption has spared this select. Call it when the code no longer waits for the select, and has
+ * not got its result.
+ */
 export function noteSpared(run: Run, open: Open): void {
   if (open.kind !== "select" || !open.isSpared || run.isReplay || run.code.given === undefined) return;
   // A loop may have ended in this turn. Its entry then stands for those of its iteration, which have left the journal.

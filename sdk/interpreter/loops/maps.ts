@@ -48,7 +48,10 @@ function isInMap(scope: Scope | undefined): boolean {
   return scope !== undefined && (scope.isMap ?? isInMap(scope.parent));
 }
 
-/** An item has completed. @param wanted the concurrency that the code gives now */
+/**
+ * Counts an item that has completed, and applies a new concurrency.
+ * @param wanted the concurrency that the code gives now
+ */
 export function completeItem(run: Run, map: OpenMap, wanted: number): void {
   const { scope, counts } = map;
   counts.running -= 1;

@@ -189,7 +189,8 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
       run.code.agenda.unshift(item);
       return record(run, result);
     }
-    // The worker that died could begin steps wherever it had nothing to store, so these steps are suspects.
+    // A worker that died may have begun any step that needed no commit before it. Each such step counts as a lost
+    // attempt.
     case "suspect":
       if (hasChanges(run)) return undefined;
       for (const step of startableSteps(run)) if (isUnfinished(run, step)) item.steps.add(step);
@@ -307,7 +308,7 @@ function isAnswer(run: Run, entry: JournalEntry): boolean {
     case "effect":
     case "mark":
     case "left":
-      // A postponed compensation waits for its mark: see sdk/interpreter/interruption/compensation.ts.
+      // A retry postpones a failed compensation at its mark in the journal, so that compensation waits for the mark.
       return run.open.has(entry.op);
   }
 }
@@ -425,7 +426,7 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.ending.endedAfterFailure.push(op);
   const forCode = run.durable.addsCases ? entryForCode(run, entry) : entry;
   const open = takeAnswered(run, forCode);
-  // A retry has removed the failure for which this loser had got its result.
+  // This step has lost a select, and got its result only because the run failed. A retry has removed that failure.
   if (open?.kind === "step" && open.isHeld && run.phase.is === "running") return undefined;
   if (open) return { kind: "answer", answer: { open, entry: forCode } };
   if (run.probe === undefined) return { kind: "mismatch", mismatch: { op, recorded: is } };

@@ -1,6 +1,8 @@
 /**
- * Guesses the steps that follow a wait in a plain loop, where each iteration has new operations. The commit that begins
- * the wait names them in `next`, so they begin without a write (sdk/interpreter/steps/keys.ts). A step that was not guessed gets that write.
+ * Guesses the steps that follow a wait in a plain loop, where each iteration has new operations.
+ *
+ * The service must know of a step before it begins, so that new code cannot take its idempotency key. The commit that
+ * begins the wait names the guessed steps in `next`. A step that was not guessed costs a further write.
  */
 import { readAs } from "../../../runs/format/format.js";
 import type { JournalEntry } from "../../../runs/format/run.js";

@@ -115,7 +115,9 @@ export function withSpent({ data, registered, mayHaveBegun }: Records, ops: Read
   };
 }
 
-/** Whether the end of this run needs `followed`, because a retry may continue it. */
+/**
+ * Whether the end of this run must list, as `followed`, the work that came after its failure. A retry needs that list.
+ */
 export function lacksFollowed(run: Run): boolean {
   return run.ending.followed === undefined && "error" in (outcomeOf(run) ?? {}) && mayContinue(run);
 }

@@ -58,7 +58,7 @@ function withWays(data: RunningData, older: readonly OlderWay[]): RunningData {
  * Gives the data of a retry, reset or fork the old branches that it needs. Steps that keep their idempotency keys need
  * all of them. With new keys, an old branch stays only if the run keeps something that the code has asked for after the
  * call.
- * @param probed the last probe of sdk/interpreter/rewind/completion.ts
+ * @param probed the run after its last replay without effects
  */
 export function withOlderWays(probed: Run, given: RunningData): RunningData {
   const { probe, origin } = probed;

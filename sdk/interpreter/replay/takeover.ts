@@ -61,7 +61,7 @@ export class Takeover {
   /** The selects of the kept values that the code had got before they returned. */
   #returned: ReadonlySet<string> = new Set();
 
-  /** @param received see {@link RunningData.received} */
+  /** @param received the values that the run has taken from channels, and that its code has not got yet */
   constructor(left: Left = new Map(), received: readonly ResultOut[] = []) {
     this.#left = left;
     this.#events = received;

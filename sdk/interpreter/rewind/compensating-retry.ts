@@ -25,7 +25,10 @@ export function isTooLate(run: Run, branch: Branch): boolean {
   return isUntold && run.journal.get(cancelSelect) !== undefined;
 }
 
-/** Whether it is too late for this branch, in the turn in which the code had broken. No commit has stored that turn. */
+/**
+ * Whether the run only compensates, and this branch asks for work in the very turn in which the code had broken. No
+ * commit has stored that turn.
+ */
 export function isBehindBug(run: Run, branch: Branch): boolean {
   if (!isTooLate(run, branch)) return false;
   const brokeAt = readAs(run.journal.get(cancelSelect), "wait")?.brokeAt;

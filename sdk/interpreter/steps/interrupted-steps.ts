@@ -14,7 +14,10 @@ export function isInterruption(entry: JournalEntry): boolean {
   return readAs(entry, "step") !== undefined && errorOf(entry)?.message === interruptedText;
 }
 
-/** Whether a probe leaves the step of this entry open. A step with one attempt may have had its effect, so it is left over. */
+/**
+ * Whether a replay without effects (a probe) ignores this entry of an interrupted step, so that the step runs again. A
+ * step with one attempt may have had its effect, so its entry stays.
+ */
 export function skipsInterruption({ probe, origin, open }: Run, entry: JournalEntry): boolean {
   if (!probe || origin.skips !== "rest" || !isInterruption(entry)) return false;
   const step = open.get(entry.op);

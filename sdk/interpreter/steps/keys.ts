@@ -9,7 +9,7 @@
  * | ------------------------------------- | ---------------------------------------------------------------------- |
  * | after a checkpoint                    | `begun` in the data                                                    |
  * | after a wait, as in other runs before | `next` in the data, which counts only for a new version after a crash  |
- * | after a wait, as twice in this run    | `next` too: see sdk/interpreter/replay/forecast.ts                                            |
+ * | after a wait, as twice in this run    | `next` too, as a guess from the last iterations                        |
  * | after a wait, for the first time      | `begun` in the details of the lease, which costs a write               |
  * | after a wait, next to another step    | `begun` in the details of the lease too                                |
  * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
@@ -78,8 +78,8 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   }
   // `next` is only about the steps that follow from the results which the dead worker had.
   const isOpenQuestion = next.length > 0 && !run.isReplay && run.commits.turns === run.origin.data.turn;
-  // Different paths through such code share their positions, as the handlers of an object do. So it is only kept from
-  // giving the key to another step.
+  // Such code reuses its operation numbers on different paths, as the handlers of an object do. So the only check is
+  // that it does not give the key to another step.
   const { eager, keepsOlderWays } = run.origin.workflow;
   if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
   const prefix = `${positionOf(op)} `;

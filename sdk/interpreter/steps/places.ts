@@ -82,7 +82,7 @@ export function hasPlace(run: Run, isWanted: (place: HeldPlace) => boolean): boo
   return places.size > 0 && [...places.values()].some(isWanted);
 }
 
-/** Whether the code has taken this place, and the run must take it again. */
+/** Whether the code has taken this place, but a retry or a fork has removed it from the state. */
 export function isLost({ phase, isOfStep }: HeldPlace): boolean {
   return phase === "lost" && !isOfStep;
 }

@@ -2,7 +2,7 @@
  * The place that each attempt of a step with `rate` or `concurrency` takes before it begins, and frees at its end.
  *
  * Such a take has no entry in the journal and no number, so a deployment can add, change or remove the limits of a step
- * under open runs. It is stored as a lost place that the run takes again (places.ts), and only its own step waits for it.
+ * under open runs. It is stored like a place that a repaired run must take again, and only its own step waits for it.
  */
 import { caseOps } from "../../../protocol/http/case-ops.js";
 import { stepTakeEnding } from "../../../protocol/frozen/names.js";

@@ -341,7 +341,7 @@ function callOf(run: Run, { op, call }: OpenStep, span: Span | undefined): Hoste
   return earlier ? present({ args: earlier.args, writes: earlier.writes }) : call;
 }
 
-/** What a step has changed in the variables during an earlier execution of the code: see sdk/interpreter/vars/steps.ts. */
+/** What a step has changed in the variables during an earlier execution of the code. */
 function varsOf(ended: JournalEntry | undefined): ChangedVars & Pick<JournalEntry, "changedVar"> {
   const { changedVars, replacedVars, sharedVars, movedVars, source } = readAs(ended, "step") ?? {};
   return present({ vars: changedVars, replacedVars, sharedVars, movedVars, source, changedVar: ended?.changedVar });

@@ -8,7 +8,7 @@ import type { Json } from "../../../protocol/http/responses.js";
 import type { Run } from "../run.js";
 import { memberOf, namesIn, textOf } from "./changes.js";
 
-/** Call this at the end of the replay. */
+/** Warns if a variable differs from its stored value. Call it at the end of the replay. */
 export function warnOfOtherVars(run: Run): void {
   if (!mustBeEqual(run)) return;
   const { vars, stored } = run;

@@ -1,6 +1,6 @@
 /**
- * Records what loops do to `p.vars`. A replay builds the variables by executing the code, but it lacks finished
- * iterations: see restore.ts.
+ * Records what loops do to `p.vars`. A replay builds the variables by executing the code, but it skips finished
+ * iterations. So the stored frame of each loop has the changes that those iterations have made.
  *
  * Nothing tells which code has changed a variable. So the variables are compared whenever the code of another loop may
  * get to run. In doubt, a change counts for the code before that moment and for the code after it.
@@ -30,7 +30,7 @@ import { beginWatch, takeCopy, takeDifference, type Difference } from "./watch.j
 /** A loop next to other code stores its part of a variable whole, if the JSON has at most this many characters. */
 const wholeMax = 1024;
 
-/** Call this when the code reaches a loop that has not ended. */
+/** Begins to watch the variables for a loop that the code has reached, and that has not ended. */
 export function watchLoop(run: Run, loop: string): void {
   const watch = run.code.loopVars;
   handOver(run, bodyOf(loop));
@@ -39,36 +39,42 @@ export function watchLoop(run: Run, loop: string): void {
   watch.before.set(loop, watch.copy);
 }
 
-/** Call this when the code asks for an operation. */
+/** Notes that the code which asks for this operation may have changed the variables. */
 export function noteActor(run: Run, op: string): void {
   const { before, actor = "" } = run.code.loopVars;
   if (before.size > 0 && loopOf(op) !== loopOf(actor)) compare(run, op);
 }
 
-/** Call this when it is certain that the code of this operation gets to run, and has not run since the last call. */
+/**
+ * Assigns the changes so far to the earlier code. Call it when the code of this operation is certain to run next, and
+ * has not run since the last call.
+ */
 export function handOver(run: Run, op: string): void {
   const watch = run.code.loopVars;
   compare(run, watch.actor ?? op);
   watch.actor = op;
 }
 
-/** Call this when the first call of the body may continue. For the rest of the turn, the code around it may run too. */
+/**
+ * Lets the changes of this turn count for both the loop and the code around it. Call it when the first call of the body
+ * may continue.
+ */
 export function shareTurn(run: Run, loop: string): void {
   handOver(run, bodyOf(loop));
   run.code.loopVars.reached = loop;
 }
 
-/** Call this when a turn begins. */
+/** Notes which code may change the variables in the turn that begins. */
 export function watchTurn(run: Run): void {
   run.code.loopVars.actor = run.code.given?.op ?? "";
 }
 
-/** Call this when the code stops executing. */
+/** Assigns the changes so far to their loops. Call it when the code stops executing. */
 export function compareLoops(run: Run): void {
   compare(run, run.code.loopVars.actor ?? "");
 }
 
-/** Call this when a turn is over, and before the next one. */
+/** Records where the iterations of the last turn have begun. Call it between two turns. */
 export function settleVars(run: Run): void {
   const watch = run.code.loopVars;
   if (watch.actor === undefined) return;
@@ -76,7 +82,7 @@ export function settleVars(run: Run): void {
   Object.assign(watch, { actor: undefined, reached: undefined });
 }
 
-/** Call this at the end of the replay. Later changes are compared with the variables that it has built. */
+/** Begins to compare the variables with those that the replay has built. Call it at the end of the replay. */
 export function watchAfterReplay(run: Run): void {
   const watch = run.code.loopVars;
   watch.removed.clear();
@@ -112,7 +118,7 @@ export function varsOfIteration(run: Run, loop: string): Partial<LoopFrame> {
   };
 }
 
-/** Call this when a loop ends. @returns what it has changed */
+/** What a loop that ends has changed in the variables. */
 export function varsOfEnd(run: Run, loop: string): ChangedVars {
   const watch = run.code.loopVars;
   const after = copyAtEdgeOf(run, loop);
@@ -131,7 +137,10 @@ export function varsOfEnd(run: Run, loop: string): ChangedVars {
   return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }), ...objects };
 }
 
-/** Call this before the entries with this prefix leave the journal, because a first turn must name one that stays. */
+/**
+ * A frame names the journal entry after which its iteration began (its first turn). This moves such names to entries
+ * that stay. Call it before the entries with this prefix leave the journal.
+ */
 export function moveFirstTurns({ durable: { loops }, journal: { entries } }: Run, prefix: string): void {
   for (const [loop, frame] of loops) {
     const { firstTurn } = frame;
@@ -287,7 +296,10 @@ function replacedBy({ code: { loopVars: watch }, durable }: Run, loop: string): 
   return Object.fromEntries(Object.entries(replacedVars).filter(([name]) => exists(name)));
 }
 
-/** Call this before a cancelled loop keeps its iteration, which may have begun in this very turn. */
+/**
+ * Records where the iteration of a cancelled loop has begun, which may be in this very turn. The loop keeps that
+ * iteration for a retry.
+ */
 export function endFirstTurn(run: Run, loop: string): void {
   noteFirstTurns(run, (op) => bodyOf(op).startsWith(bodyOf(loop)));
 }

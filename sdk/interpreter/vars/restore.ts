@@ -1,5 +1,5 @@
 /**
- * Gives a replay the changes that finished iterations have made to `p.vars`: see loops.ts.
+ * Gives a replay the changes that finished iterations have made to `p.vars`. The stored frame of each loop has them.
  *
  * A replay begins the stored iteration as soon as the code reaches its loop. That is too early for parallel code, which
  * has still to repeat its own changes. So a loop next to such code restores only its own parts of the variables. It
@@ -30,7 +30,8 @@ export function resumeLoop(run: Run, loop: string): void {
   // Without `replacedVars`, the copies of the loop are unknown.
   const copied = replacedVars ? copiedVars : Object.keys(vars).map((name) => [name]);
   for (const path of copied) replaceWithCopy(run.vars, path, Infinity);
-  // The replay has not moved the items yet, so a position would name another object. The first turn comes in time.
+  // The replay has not moved the items of the list yet, so a position would name another object. The variables are
+  // restored later, at the entry where the iteration really began.
   if (hasMovedVars && isAhead) return;
   const wanted = ownVars ? vars : withChanges(vars, addedByChangedCode(run, frame));
   const paths = ownVars ?? namesIn(run.vars, vars).map((name) => [name]);
@@ -83,7 +84,7 @@ function parallelFrameOf(run: Run, loop: string): LoopFrame | undefined {
   return loop.includes("@") ? parallelFrameOf(run, loop.slice(0, loop.lastIndexOf("@"))) : undefined;
 }
 
-/** Call this when the code reaches a loop that has ended. @returns a function that repeats its changes */
+/** Gives a function that repeats the changes of a loop that has ended. Call it when a replay reaches that loop. */
 export function changesOfLoop(run: Run, loop: string): () => void {
   const { changedVars, replacedVars = {}, copiedVars = [], sharedVars } = readAs(run.journal.get(loop), "loop") ?? {};
   const originals = copiedVars.map((path) => ({ path, original: valueAt(run.vars, path) }));
@@ -102,8 +103,8 @@ export function changesOfLoop(run: Run, loop: string): () => void {
 }
 
 /**
- * Call this when the replay has had the entry of this operation, and its turn is over. A loop whose stored iteration has
- * begun earlier keeps its parts, because its code has built them.
+ * Restores the variables of the loops whose stored iteration began right after this entry. Call it when the turn of the
+ * entry is over. A loop whose iteration has begun earlier keeps its parts, because its code has built them.
  */
 export function passEntry(run: Run, op: string): void {
   const { before, skipped } = run.code.loopVars;
@@ -115,7 +116,10 @@ export function passEntry(run: Run, op: string): void {
   }
 }
 
-/** Call this before the replay gives the code this entry: see seen.ts. */
+/**
+ * Gives the variables of running loops the values that they had when the code first got this entry. Call it before the
+ * replay does so.
+ */
 export function restoreSeenVars(run: Run, entry: JournalEntry): void {
   if (entry.seenVars) restoreSkipped(run, passSeenVars(run, entry), entry.seenVars.omitted);
 }

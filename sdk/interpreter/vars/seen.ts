@@ -14,7 +14,9 @@ import { changesOf, memberOf, namesIn, withChanges, type Members } from "./chang
 /** An entry leaves out a variable whose difference would bring its note above this many characters of JSON. */
 const noteLengthMax = 2048;
 
-/** The member for a new entry. Call it when the copy of the variables is that with which the code continues. */
+/**
+ * The field `seenVars` for a new entry. Call it when the copy of the variables is that with which the code continues.
+ */
 export function seenVarsOf(run: Run, op: string): { seenVars?: SeenVars } {
   const watch = run.code.loopVars;
   const loopsAround = op.split("@").length - 1;
@@ -42,7 +44,10 @@ function differenceOf(before: Members, after: Members): SeenVars {
   });
 }
 
-/** Call this once for each entry with such a note, in the order of the journal. @returns the variables of its turn */
+/**
+ * The variables with which the turn of this entry began. Call it once for each entry with `seenVars`, in the order of
+ * the journal.
+ */
 export function passSeenVars(run: Run, { op, seenVars }: Pick<JournalEntry, "op" | "seenVars">): Members {
   const watch = run.code.loopVars;
   const seen = withChanges(lastSeen(run, op), seenVars?.changes ?? []);

@@ -20,13 +20,18 @@ import { changedParts } from "./parts.js";
 import { sharingOf } from "./sharing.js";
 import { beginWatch, takeDifference } from "./watch.js";
 
-/** Call this when the code of the workflow stops executing. */
+/**
+ * Begins to watch the variables when the code of the workflow stops executing, because only a step can then change them.
+ */
 export function leaveCode(run: Run): void {
   compareLoops(run);
   if (!run.isReplay) watchSteps(run);
 }
 
-/** Call this at the end of the replay. Hosted code has its variables in another program, out of the reach of its steps. */
+/**
+ * Begins to watch for changes by steps, at the end of the replay. A workflow in another language has its variables out
+ * of the reach of its steps.
+ */
 export function watchSteps(run: Run): void {
   const { stepVars, loopVars } = run.code;
   stepVars.isWatching = run.open.awake.size + run.durable.retries.size > 0 && !run.origin.workflow.isHosted;
@@ -34,7 +39,10 @@ export function watchSteps(run: Run): void {
   if (stepVars.isWatching && loopVars.before.size === 0) beginWatch(run);
 }
 
-/** Call this right before the code executes. Other tasks of the event loop, and so steps, may have run until then. */
+/**
+ * Looks for changes right before the code executes. Other tasks of the event loop, and so steps, may have run until
+ * then.
+ */
 export function enterCode(run: Run): void {
   const { stepVars, given } = run.code;
   noteChanges(run);
@@ -47,7 +55,7 @@ export function enterCode(run: Run): void {
   Object.assign(given, seenVarsOf(run, given.op));
 }
 
-/** Call this for the entry of a step that has ended after the code broke. */
+/** Adds the changes of the variables to the entry of a step that has ended after the code broke. */
 export function noteUnseenChanges(run: Run, entry: JournalEntry): void {
   noteChanges(run);
   const [name] = run.code.stepVars.earlier.keys();
@@ -56,14 +64,17 @@ export function noteUnseenChanges(run: Run, entry: JournalEntry): void {
   else noteBug(run, entry, name);
 }
 
-/** Call this when an attempt has failed, and another one follows. The worker may leave the run before the next entry. */
+/** Looks for changes after an attempt that has failed, because the worker may leave the run before the next entry. */
 export function noteFailedAttempt(run: Run): void {
   noteChanges(run);
   const [name] = run.code.stepVars.earlier.keys();
   if (name !== undefined && !hasQuirk(run, "stepsChangeVars")) run.code.stepVars.changed = name;
 }
 
-/** Call this after a turn. The entry of that turn stays, so the step that has ended does not execute again. */
+/**
+ * The bug to report after a turn, if a step has changed the variables. The entry of that turn stays, so the step does
+ * not execute again.
+ */
 export function bugOfStep({ code }: Run): SlctError | undefined {
   const name = code.stepVars.changed;
   if (name === undefined) return undefined;
@@ -71,7 +82,7 @@ export function bugOfStep({ code }: Run): SlctError | undefined {
   return new SlctError("not_durable", `${what}. Return the value from the step, and assign it in the workflow`);
 }
 
-/** Call this before the code gets the entry. */
+/** Repeats the changes of the variables that this entry has stored. Call it before the code gets the entry. */
 export function repeatStepVars(run: Run, entry: JournalEntry): void {
   const { stepVars } = run.code;
   const step = run.open.get(entry.op);

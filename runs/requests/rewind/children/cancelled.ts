@@ -33,7 +33,7 @@ export type ChildrenOutcome =
   | { readonly waitsFor: string }
   /** The run must first take one signal for each of these inboxes, because dropped runs have left signals there. */
   | { readonly inboxes: readonly string[] }
-  /** These are the decisions for `Gaps.children`. */
+  /** For each child that the code waits for: whether it continues, or starts again. */
   | { readonly children: Readonly<Record<string, boolean>> };
 
 /** @throws `bad_request` or `encoded` if a child can neither continue nor start again */

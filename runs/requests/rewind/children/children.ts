@@ -133,8 +133,8 @@ export function childrenBeforeMs({ view, data }: Rewind): number {
 }
 
 /**
- * A time at which all runs in `gaps.checks.ending` existed. The rewind has seen them, and a grandchild among them may be
- * younger than the last change of the run.
+ * A time at which all dropped runs that still have to end (`gaps.checks.ending`) existed. The rewind has seen them, and
+ * a grandchild among them may be younger than the last change of the run.
  */
 export function droppedBeforeMs({ gaps, retried }: Pick<RunningData, "gaps" | "retried">): number {
   return Math.max(gaps?.checks?.beforeMs ?? 0, retried?.at ?? 0);

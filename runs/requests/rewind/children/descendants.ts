@@ -1,7 +1,8 @@
 /**
- * Finds the runs below a run that its journal does not show: the children of finished iterations, and the runs below other children.
+ * Finds the runs below a run that its journal does not show: the children of finished iterations, and the runs below
+ * other children. A debtor is a run that has a failed compensation, or is finishing one.
  *
- * The search begins at the candidates, and goes up from there: see runs/requests/rewind/ancestors.ts.
+ * The search finds candidates in the index, and follows their parents upwards.
  */
 import type { StateOut } from "../../../../protocol/http/responses.js";
 import { owedLabel } from "../../../../protocol/frozen/names.js";

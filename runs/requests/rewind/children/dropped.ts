@@ -48,7 +48,7 @@ export interface DroppedChildren {
   readonly named: string[];
   /** These runs are open, and a completed run has started them to outlive it. So the rewind does not cancel them. */
   readonly outliving: string[];
-  /** See {@link OpenDescendants.unsearched}. */
+  /** The namespace has too many open runs to search, so the lists may lack runs below this one. */
   readonly unsearched?: string | undefined;
 }
 
@@ -59,7 +59,7 @@ export function noChildren(): DroppedChildren {
 /** The run that would repeat the work of the children. */
 export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
   readonly verb: string;
-  /** See {@link isLaterRun}. */
+  /** A time at which all the children existed. A run that was created later has only taken the ID of one. */
   readonly beforeMs: number;
   /**
    * The request of the rewind has found the runs below the children already. So the worker needs only the status of
