@@ -1,4 +1,4 @@
-# In the root of the repository: docker build -f deploy/Dockerfile -t slct:0.5.0 .
+# In the root of the repository: docker build -f deploy/Dockerfile -t slct:0.6.0 .
 FROM node:26-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./

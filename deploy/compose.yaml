@@ -1,6 +1,6 @@
 # Three nodes on one machine, with the settings of `slct init n1 n2 n3 --out settings`: docs/production.md.
 x-node: &node
-  image: slct:0.5.0
+  image: slct:0.6.0
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

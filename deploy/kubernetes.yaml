@@ -55,7 +55,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: slct
-          image: slct:0.5.0
+          image: slct:0.6.0
           # Each pod has its own file, because a pod that lost its volume keeps its name but needs a new node ID.
           command: [slct, serve, "--settings=/etc/slct/$(POD).env"]
           env:

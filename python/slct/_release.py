@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from ._errors import SlctError
 
-RELEASE = "0.5.0"
+RELEASE = "0.6.0"
 # A cluster below this version could accept a write and drop a part of it.
 OLDEST_VERSION = 4
 

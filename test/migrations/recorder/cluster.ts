@@ -62,7 +62,7 @@ export async function recordCluster({ version, main, sdk, save }: Release, dir: 
 }
 
 async function untilHighestVersion(cluster: ProcessCluster, release: string): Promise<void> {
-  const highest = { "0.1.0": 1, "0.2.0": 2, "0.3.0": 2, "0.4.0": 3, "0.5.0": 4 }[release];
+  const highest = { "0.1.0": 1, "0.2.0": 2, "0.3.0": 2, "0.4.0": 3, "0.5.0": 4, "0.6.0": 5 }[release];
   const agreed = async () => (await cluster.call<{ ClusterVersion?: number }>("/cluster")).body.ClusterVersion ?? 1;
   await waitFor(`cluster version ${highest}`, async () => (await agreed()) === highest);
 }
