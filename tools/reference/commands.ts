@@ -4,7 +4,7 @@
 import { Help, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { exits } from "../../src/cli/errors.js";
 import { examplesOf } from "../../src/cli/help/examples.js";
-import { generalNotes, notes } from "../../src/cli/help/notes.js";
+import { generalNotes, notes, sharedNotes } from "../../src/cli/help/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
 import { code } from "./markdown.js";
 import { markdownOf, tableOf } from "./plain-text.js";
@@ -47,24 +47,32 @@ const negativeOutcomes = [
 export function commandsPage(): string {
   const program = buildProgram();
   const commands = commandsOf(program);
-  const links = (group: CommandUnknownOpts) =>
-    commandsOf(group, `slct ${group.name()}`).map(({ words }) => linkOf(words));
+  const uses = commands.flatMap(({ command }) => flagsOf(command));
+  const lines = uses.map(({ line }) => line);
+  const repeated = uses.filter(({ line }) => lines.indexOf(line) !== lines.lastIndexOf(line));
+  // A command lists a shared flag only by its name, so of several flags with one name only the first is shared.
+  const shared = repeated
+    .filter((one) => repeated.find(({ name }) => name === one.name) === one)
+    .map(({ line }) => line);
   return [
     "# Commands",
     "",
-    "This page lists every command of `slct` with its arguments, flags and examples. It is generated from the texts of `slct COMMAND --help`.",
-    "[The command](../cli.md) is the introduction, and the [exit codes](#exit-codes) are below. The flags of a node are in [configuration](../configuration.md).",
+    "This page lists every command of `slct`, and is generated from `slct COMMAND --help`. [The command](../cli.md) is the introduction. The flags of a node are in [configuration](../configuration.md).",
     "",
-    ...tableOf(
-      ["commands", "purpose"],
-      subcommandsOf(program).map((group) => [links(group).join(", "), markdownOf(group.description())]),
-    ),
+    commands.map(({ words }) => linkOf(words)).join(", "),
+    "",
     "## Flags of all commands",
     "",
-    ...tableOf(["flag", "meaning"], flagsOf(program)),
+    ...listOf(flagsOf(program).map(({ line }) => line)),
     ...generalNotes.flatMap((note) => [markdownOf(note), ""]),
+    "## Shared flags",
+    "",
+    "Several commands have these flags, and list them only by name.",
+    "",
+    ...listOf(shared.sort()),
+    ...Object.entries(sharedNotes).flatMap(([title, note]) => [`### ${title}`, "", markdownOf(note), ""]),
     ...exitCodes(),
-    ...commands.flatMap(sectionOf),
+    ...commands.flatMap((one) => sectionOf(one, shared)),
   ].join("\n");
 }
 
@@ -99,28 +107,44 @@ function linkOf(words: string): string {
   return `[${words.replace("slct ", "")}](#${words.replaceAll(" ", "-")})`;
 }
 
-function sectionOf({ words, command }: Listed): string[] {
+/** @param shared the lines of the flags that the page explains once */
+function sectionOf({ words, command }: Listed, shared: readonly string[]): string[] {
   const description = command.description().replace(/^./, (first) => first.toUpperCase());
+  const usage = command.usage().replace("[options]", "").trim();
   const described = command.registeredArguments.filter((one) => one.description !== "");
-  const rows = described.map((one) => [code(`<${one.name()}>`), markdownOf(help.argumentDescription(one))]);
+  const flags = flagsOf(command);
+  const named = flags.filter(({ line }) => shared.includes(line)).map(({ name }) => code(name));
+  // A line with several commands stands only at its first one.
+  const examples = examplesOf(words).filter((line) => line.startsWith(words, line.indexOf("slct ")));
   return [
     `## ${words}`,
     "",
-    code(`${words} ${command.usage()}`),
+    `${markdownOf(description)}.${usage && ` Arguments: ${code(usage)}`}`,
     "",
-    `${markdownOf(description)}.`,
-    "",
-    ...["```sh", ...examplesOf(words), "```", ""],
-    ...tableOf(["argument or flag", "meaning"], [...rows, ...flagsOf(command)]),
-    ...(notes[words] ?? []).flatMap((note) => [markdownOf(note), ""]),
+    ...(examples.length === 0 ? [] : ["```sh", ...examples, "```", ""]),
+    ...listOf([
+      ...described.map((one) => `${code(`<${one.name()}>`)}: ${markdownOf(help.argumentDescription(one))}`),
+      ...flags.map(({ line }) => line).filter((line) => !shared.includes(line)),
+      ...(named.length === 0 ? [] : [`[Shared](#shared-flags): ${named.join(", ")}`]),
+    ]),
+    ...(notes[words] ?? []).flatMap((note) => [noteOf(note), ""]),
   ];
 }
 
-function flagsOf(command: CommandUnknownOpts): string[][] {
+function noteOf(note: string): string {
+  const [title] = Object.entries(sharedNotes).find(([, text]) => text === note) ?? [];
+  return title === undefined ? markdownOf(note) : `See [${title}](#${title.toLowerCase().replaceAll(" ", "-")}).`;
+}
+
+function flagsOf(command: CommandUnknownOpts): { readonly name: string; readonly line: string }[] {
   return command.options
     .filter((option) => !option.hidden)
-    .map((option) => [
-      code(option.flags),
-      markdownOf(help.optionDescription(option)) + (option.mandatory ? " (required)" : ""),
-    ]);
+    .map((option) => ({
+      name: option.long ?? option.flags,
+      line: `${code(option.flags)}: ${markdownOf(help.optionDescription(option))}${option.mandatory ? " (required)" : ""}`,
+    }));
+}
+
+function listOf(items: readonly string[]): string[] {
+  return items.length === 0 ? [] : [...items.map((item) => `- ${item}`), ""];
 }

@@ -1,28 +1,41 @@
 /**
- * The fields of a JSON Schema as a table, for docs/reference/routes.md.
+ * The fields of a JSON Schema as a Markdown list, for docs/reference/routes.md.
  */
+import { isDeepStrictEqual } from "node:util";
 import { code } from "./markdown.js";
-import { markdownOf, tableOf } from "./plain-text.js";
+import { markdownOf } from "./plain-text.js";
+import { shapes, type Schema } from "./shapes.js";
 
-/** The parts of a JSON Schema that the page shows. */
-export interface Schema {
-  readonly $ref?: string;
-  readonly description?: string;
-  readonly type?: string | readonly string[];
-  readonly enum?: readonly (string | number | boolean | null)[];
-  readonly const?: string | number | boolean;
-  readonly minimum?: number;
-  readonly maximum?: number;
-  readonly maxLength?: number;
-  readonly default?: number | boolean;
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly required?: readonly string[];
-  readonly items?: Schema;
-  readonly anyOf?: readonly Schema[];
-}
+/** Schemas that have a section on the page, by their names. */
+export type Sections = Readonly<Record<string, Schema>>;
 
-export function fieldsTable(schema: Schema): string[] {
-  return tableOf(["field", "type", "meaning"], rowsOf(schema, ""));
+/** An object refers to a section for its fields only if that saves at least this many. */
+const inheritedMin = 3;
+
+/** Fields without a description share a line for each type. The fields of a nested object are indented below it. */
+export function fieldsList(schema: Schema, sections: Sections): string[] {
+  const [baseName, base] = baseOf(schema, sections) ?? [];
+  const own = Object.entries(schema.properties ?? {}).filter(([name]) => base?.properties?.[name] === undefined);
+  const rows = own.map(([name, field]) => ({
+    title: code(name) + (schema.required?.includes(name) ? "" : "?"),
+    type: typeOf(field),
+    meaning: meaningOf(field),
+    nested: shapeOf(field) === undefined ? fieldsList(field, sections) : [],
+  }));
+  const alike = Map.groupBy(rows, ({ type, meaning, nested }) => JSON.stringify([type, meaning, nested]));
+  const lines = [...alike.values()].flatMap((group) =>
+    group.slice(0, 1).flatMap(({ type, meaning, nested }) => {
+      const titles = group.map(({ title }) => title).join(", ");
+      return [`- ${titles} (${type})${meaning && `: ${meaning}`}`, ...nested.map((line) => `  ${line}`)];
+    }),
+  );
+  const optional = base?.required?.length && schema.required === undefined ? ", each optional" : "";
+  const parts = alternativesOf(schema).filter((part) => shapeOf(part) === undefined);
+  return [
+    ...(baseName === undefined ? [] : [`- All fields of ${linkTo(baseName)}${optional}`]),
+    ...lines,
+    ...parts.flatMap((part) => fieldsList(part, sections)),
+  ];
 }
 
 /** The names of the schemas to which this one refers. */
@@ -38,22 +51,37 @@ export function linkTo(name: string): string {
 
 /** Leaves out `null`, which means the same as a missing field. */
 export function typeOf(schema: Schema): string {
-  if (schema.$ref !== undefined) return linkTo(nameIn(schema.$ref));
+  const name = schema.$ref === undefined ? shapeOf(schema) : nameIn(schema.$ref);
+  return name === undefined ? plainTypeOf(schema) : linkTo(name);
+}
+
+export function plainTypeOf(schema: Schema): string {
   if (schema.items !== undefined) return `list of ${typeOf(schema.items)}`;
   const values = schema.enum ?? (schema.const === undefined ? undefined : [schema.const]);
   if (values !== undefined) return values.flatMap((one) => (one === null ? [] : code(String(one)))).join(", ");
-  const types = schema.anyOf?.map(typeOf) ?? [schema.type ?? "JSON"].flat();
-  return types.filter((type) => type !== "null" && type !== "").join(" or ");
+  const types = new Set(schema.anyOf?.map(typeOf) ?? [schema.type ?? "JSON"].flat());
+  return [...types].filter((type) => type !== "null" && type !== "").join(" or ");
 }
 
-/** The fields of a nested object follow their parent, as `Error.Message`. */
-function rowsOf(schema: Schema, prefix: string): string[][] {
-  const own = Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
-    const title = code(prefix + name) + (schema.required?.includes(name) ? "" : "?");
-    const meaning = markdownOf(field.description ?? "").replaceAll("\n", " ");
-    return [[title, typeOf(field), meaning], ...rowsOf(field, `${prefix}${name}.`)];
-  });
-  return [...own, ...alternativesOf(schema).flatMap((part) => rowsOf(part, prefix))];
+/** Leaves out what the type of the field says already. */
+function meaningOf(field: Schema): string {
+  const { description = "" } = field;
+  if (description === shapes[shapeOf(field) ?? ""]?.description) return "";
+  return markdownOf(description.replace(/^Any JSON\.\s*/, "")).replaceAll("\n", " ");
+}
+
+function shapeOf({ enum: values, properties }: Schema): string | undefined {
+  const isSame = (shape: Schema) => isDeepStrictEqual([shape.enum, shape.properties], [values, properties]);
+  return Object.entries(shapes).find(([, shape]) => isSame(shape))?.[0];
+}
+
+/** The section with the most fields among those whose fields this object has too. */
+function baseOf(schema: Schema, sections: Sections): readonly [string, Schema] | undefined {
+  const fieldsOf = ({ properties = {} }: Schema) => Object.entries(properties);
+  return Object.entries(sections)
+    .filter(([, base]) => base !== schema && fieldsOf(base).length >= inheritedMin)
+    .filter(([, base]) => fieldsOf(base).every(([name, one]) => isDeepStrictEqual(one, schema.properties?.[name])))
+    .sort(([, a], [, b]) => fieldsOf(b).length - fieldsOf(a).length)[0];
 }
 
 function alternativesOf({ items, anyOf = [] }: Schema): readonly Schema[] {

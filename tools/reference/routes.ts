@@ -1,117 +1,127 @@
 /**
  * Generates docs/reference/routes.md from the tables of /openapi.json. test/api/pages.test.ts compares it.
  */
-import { schemas as components } from "../../api/contract.js";
 import { rows } from "../../api/routes.js";
 import { parameters } from "../../api/routes/parameters.js";
 import type { Row } from "../../api/routes/route.js";
-import { fieldsTable, linkTo, referencesIn, typeOf, type Schema } from "./fields.js";
+import { fieldsList, linkTo, plainTypeOf, referencesIn, typeOf, type Sections } from "./fields.js";
 import { code } from "./markdown.js";
 import { commonRules } from "./openapi/common-rules.js";
 import { tagOf } from "./openapi/document.js";
-import { markdownOf, tableOf } from "./plain-text.js";
+import { markdownOf } from "./plain-text.js";
+import { schemas, shapes, type Schema } from "./shapes.js";
 
-type ParameterName = keyof typeof parameters;
+type ParameterKey = keyof typeof parameters;
 
-/** Most routes have some of these, so the page explains them once. */
-const common: readonly ParameterName[] = [
-  "RequestId",
-  "SlctMinIndex",
-  "consistency",
-  "IfMatch",
-  "SlctLock",
-  "SlctWorker",
-  "cursor",
-  "limit",
-];
-const columns = ["parameter", "in", "values", "meaning"];
+const uses = Object.values(rows).flatMap((row) => row.parameters ?? []);
+const repeated = [...new Set(uses.filter(isRepeated))];
 
-const schemas: Readonly<Record<string, Schema>> = components;
+/** The page explains these once. Of several parameters with one name, only the most frequent one is among them. */
+const common = repeated.filter((key) => {
+  const { name, in: place } = parameters[key];
+  const count = (one: ParameterKey) => uses.filter((use) => use === one).length;
+  const rivals = repeated.filter((one) => parameters[one].name === name && parameters[one].in === place);
+  return place === "path" || rivals.sort((a, b) => count(b) - count(a))[0] === key;
+});
+
+/** The rules of all routes say where these headers apply, so no route lists them. */
+const implied: readonly ParameterKey[] = ["SlctMinIndex", "SlctForms", "IfMatch"];
 
 /** A schema has a section of its own if another schema refers to it, or if several routes use it. */
-const shared = new Set([
-  ...Object.values(schemas).flatMap(referencesIn),
-  ...Object.values(rows)
-    .flatMap((doc) => [...(doc.body === undefined ? [] : [doc.body]), ...responsesOf(doc)])
-    .filter((name, n, all) => all.indexOf(name) !== n),
-]);
+const sections: Sections = {
+  ...Object.fromEntries(
+    [
+      ...Object.values(schemas).flatMap(referencesIn),
+      ...Object.values(rows)
+        .flatMap((row) => [...(row.body === undefined ? [] : [row.body]), ...responsesOf(row)])
+        .filter(isRepeated),
+    ].map((name) => [name, schemas[name] ?? {}]),
+  ),
+  ...shapes,
+};
 
 export function routesPage(): string {
-  const routes = Object.entries(rows);
-  const tagOfRoute = (route: string) => tagOf(route.slice(route.indexOf("/"))) ?? "Other";
-  const tags = [...new Set(routes.map(([route]) => tagOfRoute(route)))];
+  const byTag = Map.groupBy(Object.entries(rows), ([route]) => tagOf(route.slice(route.indexOf("/"))));
   const page = [
     "# Routes",
-    "",
-    "This page has every route of the HTTP API, with its rules, parameters and fields. It is generated from the OpenAPI document, `GET /openapi.json`.",
-    "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../api/reference.md), and the codes in [HTTP errors](../api/errors.md).",
-    "A field with `?` can be missing.",
-    "",
-    [...tags, "Schemas"].map((tag) => `[${tag}](#${tag.toLowerCase()})`).join(" · "),
-    "",
+    "This page has every route of the HTTP API, and is generated from `GET /openapi.json`. " +
+      "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../api/reference.md), and the codes in [HTTP errors](../api/errors.md). " +
+      "A field with `?` can be missing. A request that succeeds gets 200, unless its route names other statuses.",
+    [...byTag.keys(), "Schemas"].map(linkTo).join(" · "),
     "## Rules of all routes",
-    "",
     "These rules add to [the main ones](../api/reference.md#rules-of-all-routes).",
-    "",
-    ...commonRules,
-    "",
+    commonRules.join("\n"),
     "## Common parameters",
-    "",
-    ...tableOf(columns, common.map(rowOf)),
-    ...tags.flatMap((tag) => [
-      `## ${tag}`,
-      "",
-      ...routes.filter(([route]) => tagOfRoute(route) === tag).flatMap(([route, doc]) => sectionOf(route, doc)),
-    ]),
+    "Parameters with a capital letter are headers, and those in braces are parts of the path. All others belong in the query.",
+    common
+      .filter((key) => !implied.includes(key))
+      .map(lineOf)
+      .sort()
+      .join("\n"),
+    ...[...byTag].flatMap(([tag, routes]) => [`## ${tag}`, ...routes.flatMap(([route, row]) => routeOf(route, row))]),
     "## Schemas",
-    "",
-    ...[...shared].sort().flatMap((name) => [`### ${name}`, "", ...schemaOf(name)]),
-  ].join("\n");
-  return page.replace(/docs\/([\w/-]+\.md)/g, "[$1](../$1)");
+    ...Object.entries(sections)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(([name, schema]) => [`### ${name}`, ...schemaOf(schema)]),
+  ];
+  return `${page.filter((part) => part !== "").join("\n\n")}\n`.replace(/docs\/([\w/-]+\.md)/g, "[$1](../$1)");
 }
 
-function sectionOf(route: string, doc: Row): string[] {
-  const all = doc.parameters ?? [];
-  const rules = doc.description?.join("\n");
-  const statuses = [...Object.keys(doc.responses), ...(doc.noContent === undefined ? [] : ["204"])];
-  const lists = {
-    "Common parameters": all.filter((name) => common.includes(name)).map((name) => parameters[name].name),
-    "Status on success": statuses,
-  };
+function isRepeated<T>(one: T, position: number, all: readonly T[]): boolean {
+  return all.indexOf(one) !== position;
+}
+
+function routeOf(route: string, row: Row): string[] {
+  const listed = (row.parameters ?? []).filter((key) => !implied.includes(key));
+  const named = listed.filter((key) => common.includes(key) && parameters[key].in !== "path");
+  const statuses = [...Object.keys(row.responses), ...(row.noContent === undefined ? [] : ["204"])].join(" or ");
   return [
     `### ${code(route)}`,
-    "",
-    markdownOf(doc.summary),
-    "",
-    ...(rules === undefined ? [] : [rules, ""]),
-    ...tableOf(columns, all.filter((name) => !common.includes(name)).map(rowOf)),
-    ...Object.entries(lists)
-      .filter(([, names]) => names.length > 0)
-      .map(([title, names]) => `- ${title}: ${names.map(code).join(", ")}`),
-    "",
-    ...(doc.body === undefined ? [] : partOf("Body", doc.body)),
-    ...responsesOf(doc).flatMap((name) => partOf("Response", name)),
+    markdownOf(row.summary),
+    row.description?.join("\n") ?? "",
+    named.length === 0 ? "" : `**[Parameters](#common-parameters):** ${named.map(nameOf).join(", ")}`,
+    listed
+      .filter((key) => !common.includes(key))
+      .map(lineOf)
+      .join("\n"),
+    ...(row.body === undefined ? [] : partOf("Body", row.body)),
+    statuses === "200" ? "" : `**Status:** ${statuses}`,
+    ...responsesOf(row).flatMap((name) => partOf("Response", name)),
   ];
 }
 
-function responsesOf(doc: Row): string[] {
-  return [...new Set(Object.values(doc.responses).flat())];
+function responsesOf(row: Row): string[] {
+  return [...new Set(Object.values(row.responses).flat())];
 }
 
 function partOf(title: string, name: string): string[] {
-  return shared.has(name) ? [`**${title}:** ${linkTo(name)}`, ""] : [`**${title}:**`, "", ...schemaOf(name)];
-}
-
-function schemaOf(name: string): string[] {
+  if (name in sections) return [`**${title}:** ${linkTo(name)}`];
   const schema = schemas[name] ?? {};
-  const type = schema.properties === undefined ? `The type is ${typeOf(schema)}.` : undefined;
-  const paragraphs = [schema.description, type].flatMap((text) => (text === undefined ? [] : [text, ""]));
-  return [...paragraphs, ...fieldsTable(schema)];
+  const { properties, description = "" } = schema;
+  // The first sentence about an object only names it, which the summary of its route has done.
+  const text =
+    properties === undefined
+      ? description || typeOf(schema)
+      : description
+          .split(/(?<=\.)\s/)
+          .slice(1)
+          .join(" ");
+  return [`**${title}:** ${text}`.trim(), fieldsList(schema, sections).join("\n")];
 }
 
-function rowOf(key: ParameterName): string[] {
-  const parameter = parameters[key];
-  return [code(parameter.name), parameter.in, valuesOf(parameter.schema), markdownOf(parameter.description)];
+function schemaOf(schema: Schema): string[] {
+  const type = schema.properties === undefined ? `The type is ${plainTypeOf(schema)}.` : "";
+  return [schema.description ?? "", type, fieldsList(schema, sections).join("\n")];
+}
+
+function nameOf(key: ParameterKey): string {
+  const { name, in: place } = parameters[key];
+  return code(place === "path" ? `{${name}}` : name);
+}
+
+function lineOf(key: ParameterKey): string {
+  const values = valuesOf(parameters[key].schema);
+  return `- ${nameOf(key)}${values === "string" ? "" : ` (${values})`}: ${markdownOf(parameters[key].description)}`;
 }
 
 function valuesOf(schema: Schema): string {

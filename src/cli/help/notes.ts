@@ -18,6 +18,16 @@ const inPipes =
   "If a node dies, the command continues at another endpoint. It waits up to ten minutes for a cluster that is down, but only five seconds if no node responds at its start. --wait limits the wait for each value.";
 const workersOfPolls = "A node remembers polls for five minutes, and forgets them when it restarts.";
 
+/** Notes of several commands, by their titles. The reference prints each once, and links to it. */
+export const sharedNotes: Readonly<Record<string, string>> = {
+  "Changes by filter": byFilter,
+  "Repeated repairs": repeatRepair,
+  "Changes of schedules": needsWorker,
+  "Names of limits": limitNames,
+  Outages: inPipes,
+  "Addresses of machines": machines,
+};
+
 /** Rules of all commands. Only the reference prints them, so that the help stays short. */
 export const generalNotes: readonly string[] = [
   "A token is the first line of its file, so you can save the output of `slct token new` as it is. A command that keeps running reads the file again when it changes. Error messages never show a token. If you name endpoints, the command uses the token of a context only if you also give --context.",

@@ -25,12 +25,18 @@ const tags: Readonly<Record<string, string>> = {
   definition: "Runs",
   session: "Runs",
   value: "Runs",
+  limit: "Runs",
+  limits: "Runs",
   findings: "Inspection",
   waits: "Inspection",
   timers: "Inspection",
   workers: "Inspection",
   queues: "Inspection",
   token: "Inspection",
+  namespaces: "Inspection",
+  "sign-in": "Inspection",
+  hold: "Cluster",
+  release: "Cluster",
   cluster: "Cluster",
   healthz: "Monitoring",
   readyz: "Monitoring",
@@ -88,8 +94,10 @@ function requestBodyOf({ body, bodyRequired, takesBytes }: Row): object | undefi
   return { required: bodyRequired === true, content: content("application/json", body, examples[body]) };
 }
 
-export function tagOf(path: string): string | undefined {
-  return tags[path.split("/")[1] ?? ""];
+export function tagOf(path: string): string {
+  const tag = tags[path.split("/")[1] ?? ""];
+  if (tag === undefined) throw new Error(`${path} has no tag`);
+  return tag;
 }
 
 function pathErrors(path: string): ErrorCode[] {
