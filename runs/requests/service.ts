@@ -157,6 +157,8 @@ export interface StateApi extends Operations {
         /** Encodes the data of a new run, a signal, a request or a result. */
         encodeShared(value: object): Promise<object>;
         decode(value: Json | undefined): Promise<Json | undefined>;
+        /** Decodes the single values in the value of a channel. Those that no codec reads stay as they are. */
+        decodeValues(value: Json | undefined): Promise<Json | undefined>;
       }
     | undefined;
   /** The widest hold of a run. Only a node knows it. */

@@ -234,6 +234,7 @@ const plannedFields = [
   "activity",
   "round",
   "bugs",
+  "deferredOn",
   ...kindMembers,
 ];
 

@@ -4,12 +4,15 @@
  */
 import { caseOps } from "../../../protocol/http/case-ops.js";
 import { cancelChannel } from "../../../protocol/frozen/names.js";
+import type { Json, ResultOut } from "../../../protocol/http/responses.js";
+import { isOpaque } from "../../../protocol/large-values.js";
 import { isPrivateTo, isPromiseOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
 import { parseLabel } from "../../format/operation.js";
 import type { JournalEntry } from "../../format/run.js";
+import { hashOfInput } from "../../format/values/input-hash.js";
 import type { Rewind } from "./rewind.js";
-import { exchangeIn, hasOwnId, withFailedIterations } from "./values.js";
+import { channelsUsed, hasOwnId, withFailedIterations } from "./values.js";
 
 /** Each commit repeats the closed channels, so a run keeps at most this many. */
 const closedMax = 50;
@@ -25,20 +28,52 @@ export function stayClosed(plan: Rewind): string[] {
   return [...new Set([...(plan.data.retried?.closed ?? []), ...closed, ...cancelled, ...skipped])].slice(-closedMax);
 }
 
+/**
+ * A fingerprint of the value of a close. Undefined if it has a large or an encoded value, whose stored form differs each
+ * time.
+ */
+export function printOfClose(value: Json | undefined): string | undefined {
+  return hasOpaque(value) ? undefined : hashOfInput({ input: value ?? null });
+}
+
+function hasOpaque(value: unknown): boolean {
+  return isOpaque(value) || (typeof value === "object" && value !== null && Object.values(value).some(hasOpaque));
+}
+
 /** The channel that this entry has failed to close, because it was closed already. */
 export function refusedCloseIn(entry: JournalEntry): string | undefined {
   const operation = readAs(entry, "effect")?.refusal?.code === "closed" ? parseLabel(entry.is) : undefined;
   return operation?.kind === "close" ? operation.chan : undefined;
 }
 
-/** The private channels that open again. That empties them, so a channel stays closed if the kept part has sent to it. */
+/** The private channels that open again. That empties them, so one stays closed if the kept part has left a value there. */
 export function reopenedChannels(plan: Rewind): string[] {
-  const { ownId } = plan.view;
-  const own = closedByDropped(plan).filter((chan) => isPrivateTo(ownId, chan) && !isPromiseOf(ownId, chan));
-  if (own.length === 0) return [];
-  const exchanges = plan.journal.flatMap((entry) => exchangeIn(entry) ?? []);
-  const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
-  return own.filter((chan) => !fed.has(chan));
+  const own = closedByDropped(plan).filter((chan) => isOwnChannel(plan, chan));
+  return own.filter((chan) => !hasUnmatchedSends(plan, chan));
+}
+
+/** The private channels to which the part that repeats has sent. */
+export function refedChannels(plan: Rewind): string[] {
+  const sent = plan.way === "repeat" ? channelsUsed([...plan.removed, ...plan.compensating], caseOps.send) : [];
+  return [...new Set(sent)].filter((chan) => isOwnChannel(plan, chan));
+}
+
+/**
+ * The private channels to which the code sends again, although a value of the kept part is still on its way there.
+ * Nothing tells that value from those that the code repeats.
+ */
+export function splitChannels(plan: Rewind): string[] {
+  return refedChannels(plan).filter((chan) => hasUnmatchedSends(plan, chan));
+}
+
+/** Whether the kept part has sent to the channel, and has not received as many values from it. */
+function hasUnmatchedSends({ journal }: Rewind, chan: string): boolean {
+  const count = (side: ResultOut["Op"]) => channelsUsed(journal, side).filter((one) => one === chan).length;
+  return count(caseOps.send) > 0 && count(caseOps.send) !== count(caseOps.recv);
+}
+
+function isOwnChannel({ view: { ownId } }: Rewind, chan: string): boolean {
+  return isPrivateTo(ownId, chan) && !isPromiseOf(ownId, chan);
 }
 
 function closedByDropped({ data, removed, compensating, aside, way }: Rewind): string[] {

@@ -33,10 +33,20 @@ export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
   return { ...select, Data: wait.data ?? null, Ok: true, ...from, At: wait.firedAt, Index: 0 };
 }
 
+/** The channel of each value that these entries have sent or received, as `side` says. */
+export function channelsUsed(entries: readonly JournalEntry[], side: ResultOut["Op"]): string[] {
+  const exchanges = withFailedIterations(entries).flatMap((entry) => exchangeIn(entry) ?? []);
+  return exchanges.flatMap(({ Op, Chan }) => (Op === side ? String(Chan) : []));
+}
+
+/** The channels to which these entries have sent. */
+export function fedBy(entries: readonly JournalEntry[]): ReadonlySet<unknown> {
+  return new Set(channelsUsed(entries, caseOps.send));
+}
+
 /** The position of the first of these entries that has received from a channel to which `later` has sent, or -1. */
 export function firstSentBack(entries: readonly JournalEntry[], later: readonly JournalEntry[]): number {
-  const exchanges = withFailedIterations(later).flatMap((entry) => exchangeIn(entry) ?? []);
-  const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
+  const fed = fedBy(later);
   return entries.findIndex((entry) => {
     const exchange = exchangeIn(entry);
     return exchange?.Op === caseOps.recv && fed.has(exchange.Chan);
@@ -93,7 +103,7 @@ export function valuesIn(
 ): Values {
   const all = withFailedIterations(entries);
   const exchanges = all.flatMap((entry) => exchangeIn(entry) ?? []);
-  const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
+  const fed = fedBy(entries);
   // A child whose ID the code has chosen is not started again, so it does not send its values again.
   const children = new Set(
     all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),

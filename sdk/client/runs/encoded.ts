@@ -27,6 +27,7 @@ import { readTimeline, type TimelineQuery } from "../../../runs/requests/reads/t
 import type { Member } from "../../../runs/rules/fork-holds.js";
 import { decode, type Codecs } from "../../values/codecs/codec.js";
 import { read, write, writeShared } from "../../values/codecs/coding.js";
+import { decodeValues } from "../../values/codecs/encoded-values.js";
 import { ignoring, isSlctError, SlctError } from "../../values/errors.js";
 import { writtenState } from "../../values/start.js";
 import { accessOf, codingOf, type Access } from "./access.js";
@@ -121,6 +122,7 @@ function serviceOf(access: Access, options: ReadOptions): StateApi {
       encodeState: (state) => writtenState(state, codingOf(access, options)),
       encodeShared: (value) => writeShared(codingOf(access, options), value),
       decode: (value) => decode(codecs, value),
+      decodeValues: (value) => decodeValues(codecs, value).catch(() => value),
     },
   };
 }

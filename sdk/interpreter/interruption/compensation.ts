@@ -6,6 +6,8 @@
  * The later compensations get their recorded results under their old operations. At the end, the postponed one has
  * another turn, in which it continues. So nothing that has finished executes again.
  */
+import { caseOps } from "../../../protocol/http/case-ops.js";
+import { exchangeIn } from "../../../runs/rules/rewind/values.js";
 import { errorOf } from "../../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../../runs/format/repairs/owed.js";
 import { marks, type Notes, type WrittenError } from "../../../runs/format/run.js";
@@ -48,9 +50,14 @@ function scopesWithWorkBefore({ origin }: Run, defersFrom: number): ReadonlySet<
  */
 const countedMax = 100;
 
-/** Notes the scope in which the code has called `p.defer`. */
-export function noteDeferScope({ ending: { deferScopes } }: Run, scope: Scope): void {
+/**
+ * Notes the scope in which the code has called `p.defer`. If the code has just received a value, the compensation may
+ * reverse that value, so a repair must know of that receive.
+ */
+export function noteDefer({ ending: { deferScopes, deferredOn }, code: { given } }: Run, scope: Scope): void {
   for (const one of withAncestors(scope).reverse()) if (deferScopes.size < countedMax) deferScopes.add(one);
+  const value = given && exchangeIn(given);
+  if (value?.Op === caseOps.recv && deferredOn.size < countedMax) deferredOn.set(value.Select, String(value.Chan));
 }
 
 /**

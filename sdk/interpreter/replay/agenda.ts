@@ -448,10 +448,11 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
 
 /** Begins the compensations. All other branches of the failed run have stopped. */
 function beginCompensation(run: Run): Turn {
-  const { endedAfterFailure } = run.ending;
+  const { endedAfterFailure, deferredOn } = run.ending;
   const notes = present({
     wentOn: endedAfterFailure.length > 0 ? [...endedAfterFailure] : undefined,
     opCounts: settleCounts(run),
+    deferredOn: deferredOn.size > 0 ? Object.fromEntries(deferredOn) : undefined,
   });
   if (run.journal.get(marks.undo) === undefined) noteCompensation(run);
   mark(run, marks.undo, notes);

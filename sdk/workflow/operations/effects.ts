@@ -2,6 +2,7 @@
  * The functions of `p` that change something outside of the run: other runs, channels and promises. The changes take
  * effect with the next commit.
  */
+import { printOfClose } from "../../../runs/rules/rewind/closes.js";
 import { fingerprinted, hadOtherJson, wasRefused } from "../../../migrations/runs/values.js";
 import { isOpaque } from "../../../protocol/large-values.js";
 import { present } from "../../../protocol/frozen/present.js";
@@ -261,7 +262,10 @@ export function unlessClosed(close: () => void): void {
 function close(scope: Scope, instance: Instance, chan: ChannelLike<never, unknown>, stored?: unknown): void {
   const Chan = named(chan);
   const Value = stored === undefined ? {} : { Value: stored };
-  const isRepeated = instance.run.data.retried?.closed?.includes(Chan) === true;
+  // After a repair, the code may repeat its own close, but not replace the value that others may have read.
+  const { closed, closedWith } = instance.run.data.retried ?? {};
+  const print = closedWith?.[Chan];
+  const isRepeated = closed?.includes(Chan) && (print === undefined || print === printOfClose(stored as Json));
   const item = { Chan, ...Value, ...(isRepeated && { IfOpen: true }) };
   instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: item }));
 }

@@ -13,6 +13,7 @@ import { droppedStarts, repeatedLoops } from "../../../rules/rewind/dropped-work
 import { stepsOfLoops, workOfDescendant } from "../../../rules/rewind/dry-run.js";
 import { behindCompensation, type Rewind } from "../../../rules/rewind/rewind.js";
 import { reusedChildRisk, uncheckedRisk, unlistedChildrenRisk, type Risk } from "../../../rules/rewind/risks.js";
+import { ValuesOfChildren } from "../../../rules/rewind/child-values.js";
 import type { RunView } from "../../../views/summary.js";
 import { hiddenSteps } from "../../repairs/outline.js";
 import type { StateApi } from "../../service.js";
@@ -52,6 +53,7 @@ export async function reportDescendants(
   const hiding = iterated?.isComplete === false ? [view.ownId] : [];
   // These runs are found again, or are below one that is. They matter because the user may delete that one.
   const found = new Set<string>();
+  const values = new ValuesOfChildren(plan);
   const keepsId = (id: string) => id === view.ownId && plan.request.verb !== "fork";
   for await (const run of repeatedRuns(service, view.space, starts, { entersFound: true })) {
     const { id, parent } = run.start;
@@ -65,6 +67,7 @@ export async function reportDescendants(
     if (run.view === undefined || found.has(id) || compensating.has(id) || run.view.run?.task || isMessage(id))
       continue;
     if (run.isHiding) hiding.push(id);
+    if (!setAside.has(id)) values.add(id, run.journal);
     const rows = setAside.has(id) ? report.SetAside : report.Again;
     rows.add(workOfDescendant(run.view, run.journal));
     const { run: stored = {} } = run.view;
@@ -77,7 +80,7 @@ export async function reportDescendants(
   const unchecked = hiding.find((id) => reversed.has(id));
   // The lowest run comes first, because the deletion of its parent would hide it.
   const unknown = [...reused].filter((id) => !isFlowStep(id)).reverse();
-  const risks = unknown.map((id) => reusedChildRisk(plan, view.space + id));
+  const risks = [...unknown.map((id) => reusedChildRisk(plan, view.space + id)), ...values.risks()];
   if (unchecked !== undefined) risks.push(uncheckedRisk(view.space + unchecked));
   else if (hidden !== undefined) risks.push(unlistedChildrenRisk(view.space + hidden));
   return { reused: [...reused], risks };
