@@ -1,5 +1,5 @@
 /**
- * Applies the limits of an activity for workers that have only HTTP. runs/rules/take-limits.ts decides.
+ * Applies the limits of an activity for workers that have only HTTP. A task begins only when it has a permit of each limit.
  */
 import { admit, reservedIn, type Admitted, type Decision } from "../../runs/rules/take-limits.js";
 import { prefixOf } from "../../protocol/names.js";
@@ -53,7 +53,7 @@ export async function admitTask(
   }
 }
 
-/** Stores the reason as the problem of the task. */
+/** Leaves the task for another worker, and stores the reason as its problem. */
 export async function leave(service: NodeApi, { state, input }: Task, why: string): Promise<Left> {
   const { ID, Lock, LastDetails, UpdatedAt } = state;
   const message = `the activity ${input.activity} ${why}.`;

@@ -1,5 +1,5 @@
 /**
- * Serves tasks to workers that have only HTTP. runs/rules/task.ts decides what each request stores.
+ * Serves tasks to workers that have only HTTP. The node turns their polls and reports into commits of the task's state.
  */
 import { plainView } from "../../protocol/forms.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -28,7 +28,7 @@ export interface Poll {
   /** Undefined: all activities of the queue. */
   readonly serves: readonly string[] | undefined;
   readonly worker: string;
-  /** The worker knows the forms of protocol/large-values.ts. */
+  /** The worker can read references to large values, and bytes, in the input of a task. */
   readonly readsForms: boolean;
   /** The worker sends a heartbeat as soon as it has begun a task. */
   readonly reportsBegin: boolean;

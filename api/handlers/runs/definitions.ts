@@ -1,5 +1,5 @@
 /**
- * `/definition` and `/limit`: the routes of docs/api/runs.md. runs/requests/ does the work.
+ * The handlers of `/definition` and `/limit`, which read and change the timeouts, priorities and limits that workers declare.
  */
 import type { Node, Question } from "../../../cluster/node.js";
 import { definitionId, definitionsIn, type DefinitionOut } from "../../../protocol/definitions.js";
@@ -10,7 +10,13 @@ import type { TakeLimitsOut, UseOut } from "../../../protocol/http/inspection.js
 import { pageMax } from "../../../protocol/http/paths.js";
 import type { LimitOut } from "../../../protocol/limits.js";
 import { isNamespace, isWorkflowName } from "../../../protocol/names.js";
-import { declare, declareAll, endStops, listDefinitions, removeDefinition } from "../../../runs/requests/limits/definitions.js";
+import {
+  declare,
+  declareAll,
+  endStops,
+  listDefinitions,
+  removeDefinition,
+} from "../../../runs/requests/limits/definitions.js";
 import { limitOut, listRules, setLimit } from "../../../runs/requests/limits/limits.js";
 import { listTakeLimits, setTakeLimit } from "../../../runs/requests/limits/take-limits.js";
 import { boundOutText } from "../../../runs/views/limits.js";
@@ -140,7 +146,7 @@ async function limitsOfSteps(node: Node, space: string): Promise<WithId[]> {
   });
 }
 
-/** The request has made the node fresh enough already. */
+/** Reads from this node's own records, because the handler has already waited for the consistency that the request asks for. */
 async function inspect<T>(node: Node, question: Omit<Question, "olderMs">): Promise<T> {
   return (await node.inspect({ ...question, olderMs: 0 }, { stale: true, minIndex: node.appliedIndex })).record as T;
 }

@@ -12,7 +12,7 @@ export function mayOnly(right: NarrowRight, exchange: Exchange): boolean {
   return hasOnly(right, exchange.caller?.rights, idOf(exchange));
 }
 
-/** The exchange with a node that can do what the right allows. */
+/** A copy of the exchange whose node treats a token with only this right as one that may write. */
 export function withRight(right: NarrowRight, exchange: Exchange): Exchange {
   const { api, caller } = exchange;
   if (caller === undefined || !mayOnly(right, exchange)) return exchange;

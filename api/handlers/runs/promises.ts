@@ -1,5 +1,5 @@
 /**
- * The check before a close, if its channel is the promise of a run. runs/requests/repairs/promises.ts decides.
+ * Refuses to close the channel of a run's promise if a repair of that run has replaced the promise.
  */
 import { SlctError } from "../../../protocol/errors.js";
 import { isPromiseOf, ownerOf, repairsChannel } from "../../../protocol/names.js";

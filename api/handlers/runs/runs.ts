@@ -1,5 +1,5 @@
 /**
- * `/run`: the routes of docs/api/runs.md. They check the request and call runs/requests/.
+ * The handlers below `/run`, which start, list, signal, stop and repair runs. They check the request, and runs/requests/ executes it.
  */
 import { askWaitMs } from "../../../runs/format/ask.js";
 import { SlctError } from "../../../protocol/errors.js";
@@ -151,7 +151,7 @@ export const askRun: RunHandler = async (exchange, service) => {
   };
   checkSignalOnly(exchange);
   if (body.Code != null) {
-    // Clients repeat a request after the status of `timeout`, so an SDK is told without an error.
+    // An SDK gets a null reply if the run has taken the request and not replied yet, because its transport would retry a 504.
     const reply = await ask(service, id, asking).catch(unlessTaken);
     return respond(exchange, { ID: id, Name: name, Data: reply as unknown as Json } satisfies AnsweredOut);
   }

@@ -17,9 +17,9 @@ import { ignoring } from "../../../runs/requests/states.js";
 import { idOf, type Exchange } from "../../exchange.js";
 
 /**
- * Starts the run as one from outside, whatever its `Code` says.
+ * Starts the run with an untrusted input, to which the worker applies its schema, even if `Code` says that typed code has sent it.
  *
- * @throws SlctError `forbidden`. It has the reason `typed_input` if the caller may send the same input as one from outside
+ * @throws SlctError `forbidden`. It has the reason `typed_input` if the caller may send the same input without `Code`
  */
 export async function startOnly(
   exchange: Exchange,

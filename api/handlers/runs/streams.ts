@@ -20,7 +20,7 @@ import { filterOf, wholeOf } from "../../wire/query.js";
 import { refuse } from "../../wire/values.js";
 
 interface Position extends Range {
-  /** The mark of the run. Undefined means the run that has the ID now. */
+  /** Tells the run from earlier and later runs with its ID. Undefined means the run that has the ID now. */
   readonly run: string | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The routes of docs/api/runs.md: a worker polls a queue, and reports on each task. api/runs/tasks.ts does the work.
+ * The handlers for activity workers that have only HTTP: a worker polls a queue, sends heartbeats, and reports the end of each task.
  */
 import { splitId } from "../../../protocol/frozen/names.js";
 import { isWorkflowName } from "../../../protocol/names.js";

@@ -48,7 +48,7 @@ async function withoutDefinitions(node: Pick<Node, "states">, query: StateQuery)
   return { ...page, states, tally: { ...tally, counts: { ...tally.counts, done } } };
 }
 
-/** Checks a query of runs/requests/ as that of `GET /state`. */
+/** Applies the checks of `GET /state` to a query for states that the node itself makes for a list of runs. */
 export function checkedStateQuery(api: Exchange["api"], { label = [], ...others }: ServiceQuery): StateQuery {
   const texts = Object.entries(present(others)).map(([name, value]) => [name, String(value)] as const);
   return stateQueryOf({ api, query: new Map([...texts, ["label", label.map(encodeURIComponent).join("&")]]) });

@@ -1,9 +1,10 @@
 /**
  * Parses a request body as strict JSON within the limits. JSON of users (`Data`, `Value`, `Vars`, `Details`) is
- * checked, but kept as text. Names of fields: api/wire/fields.ts.
+ * checked, but kept as text. The names of all other fields are matched without regard to case.
  *
  * The reader makes one pass over the bytes. Objects have no prototype, so `__proto__` is a normal key.
- * docs/decisions/005-json-text.md says why JSON.parse does not suffice. The grammar is that of RFC 8259.
+ * JSON.parse cannot keep the exact text of a value,
+ * or stop at a limit (docs/decisions/005-json-text.md). The grammar is that of RFC 8259.
  */
 import { isUtf8 } from "node:buffer";
 import { SlctError } from "../../../protocol/errors.js";

@@ -11,7 +11,13 @@ import { move, syncDirectory } from "../../../cluster/disk/directory.js";
 import { withScratch } from "../../../cluster/disk/scratch.js";
 import { openObjectStore } from "../../../cluster/object-store/open.js";
 import { placeKeys } from "../../../cluster/settings/rules.js";
-import { checkUnused, restoredMarkOf, restoreNode, type Inspected, type NewNode } from "../../../cluster/snapshots/restore.js";
+import {
+  checkUnused,
+  restoredMarkOf,
+  restoreNode,
+  type Inspected,
+  type NewNode,
+} from "../../../cluster/snapshots/restore.js";
 import { settingRows } from "../../../protocol/http/config.js";
 import { releaseCommand } from "../../../protocol/http/holds.js";
 import { SlctError } from "../../../sdk/client.js";
@@ -24,9 +30,33 @@ import type { Output } from "../output/output.js";
 import { quoted } from "../output/suggestions.js";
 import { readSettings } from "../setup/init.js";
 import type { Shell } from "../shell.js";
-import { fetchArchive, isStoreUrl, lackAdvice, outsideOf, outsideText, placesOf, verify, withArchive, type Moment, type Source } from "./continuous.js";
+import {
+  fetchArchive,
+  isStoreUrl,
+  lackAdvice,
+  outsideOf,
+  outsideText,
+  placesOf,
+  verify,
+  withArchive,
+  type Moment,
+  type Source,
+} from "./continuous.js";
 import { remove } from "./removal.js";
-import { certainLacks, checkValues, checkWhole, lacksText, saveValues, sourceOfDirectory, sourceOfNodes, sourceOfStores, sourcesOfFile, stageValues, type Gathered, type Places } from "./values.js";
+import {
+  certainLacks,
+  checkValues,
+  checkWhole,
+  lacksText,
+  saveValues,
+  sourceOfDirectory,
+  sourceOfNodes,
+  sourceOfStores,
+  sourcesOfFile,
+  stageValues,
+  type Gathered,
+  type Places,
+} from "./values.js";
 
 const downloadsMax = 3;
 /** The response to a backup request can take this long, because the node first writes its records to its disk. */
@@ -61,7 +91,7 @@ interface Saving extends Lenience {
 
 export async function backUp(shell: Shell, file: string, saving: Saving): Promise<void> {
   const { stale, withoutValues, allowMissingValues } = saving;
-  // These two names more likely come with a variable that is not set.
+  // `slct backup verify $URL` arrives like this if the variable is not set.
   if (file === "verify" || file === "remove")
     throw new UsageError("the URL is missing", `Write slct backup ${file} URL. To save to that file, write ./${file}`);
   if (isStoreUrl(file) && statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
@@ -178,7 +208,7 @@ export async function check(out: Output, invocation: Invocation, from: string, r
   if (certainLacks(values).length > 0 || values.failure !== undefined) invocation.exitCode = exits.data;
 }
 
-/** `slct backup remove`. The settings are those of the new cluster, so their cluster ID is not taken. */
+/** `slct backup remove`. The settings belong to the new cluster, so their cluster ID does not name the backup to remove. */
 export async function removeFrom(out: Output, invocation: Invocation, url: string, flags: Reading & { force?: true }) {
   const { settings, force = false, ...reading } = flags;
   invocation.exitCode = await remove(out, sourceOf(url, reading, variablesIn(settings), invocation), force);
@@ -357,7 +387,7 @@ async function backupAt({ url, env, signal }: Source, clusterId: string): Promis
     signal: AbortSignal.any([signal, AbortSignal.timeout(lookMsMax)]),
   });
   const newest = (await folder.snapshots()).at(-1);
-  // The folder learns the mark even from an object that it cannot decrypt.
+  // Reading a snapshot tells the folder which cluster has written it, even if it cannot be decrypted.
   if (newest !== undefined) await folder.getSnapshot(newest).catch(() => undefined);
   return folder;
 }

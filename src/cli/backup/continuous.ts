@@ -99,7 +99,7 @@ export async function fetchArchive(source: Source, file: string): Promise<Fetche
   }
 }
 
-/** Gives `use` that moment as an archive in a temporary file, which is removed afterwards. */
+/** Gives `use` the records of the chosen moment as an archive in a temporary file, which is removed afterwards. */
 export function withArchive<T>(source: Source, use: (contents: Contents, fetched: Fetched) => Promise<T>): Promise<T> {
   return withScratch(tmpdir(), async (dir) => {
     const file = join(dir, "backup.slctarc");

@@ -125,7 +125,7 @@ export function stageValues(contents: Contents, places: Places, dataDir: string)
   const store = localStoreOf(dataDir);
   return gather(contents, places, transfersAtOnce, (key, value, signal) =>
     store.putStream(objectName(key), value, { signal }).catch((error: unknown) => {
-      // An error of a store would count as that of the source.
+      // `gather` would take a StoreError of the data directory for an error of the store that it reads.
       throw error instanceof StoreError ? new Stopped(exits.io, error.message) : error;
     }),
   );

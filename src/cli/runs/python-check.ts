@@ -12,7 +12,7 @@ export interface PythonCheck extends Pick<CheckOptions, "client" | "types" | "ig
   readonly python?: string;
 }
 
-/** The command of the wheel sets the variable. A virtual environment on Windows has no `python3`. */
+/** The `slct` of the Python package sets the variable to its own interpreter. A virtual environment on Windows has no `python3`. */
 const usualPython = process.env["PYTHON_FOR_SLCT"] ?? (process.platform === "win32" ? "python" : "python3");
 
 /** @returns the report, or the exit code of Python if it has printed an error in its place. @throws UsageError */

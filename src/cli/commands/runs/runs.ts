@@ -49,8 +49,7 @@ function startTime(text: string): string {
   }
 }
 
-/** The version of a start without `--code-version`. */
-/** Without a version, the first worker chooses its newest. */
+/** Adds `slct run start`. Without `--code-version`, the first worker chooses its newest version. */
 export function addStart(parent: Command): void {
   parent
     .command("start <name> [input]")

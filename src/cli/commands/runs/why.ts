@@ -16,7 +16,7 @@ import { timeText } from "../../output/text.js";
 import { readFacts } from "../../why/facts.js";
 import { incomplete, partyText, whyText } from "../../why/text.js";
 
-/** The API has released names for these changes, which are not the words of the manual. */
+/** The API keeps its names for these changes. People see the words of the manual. */
 const changeTexts: Readonly<Record<string, string>> = { handed_out: "delivered", put_back: "committed" };
 
 const watchable = <Usage extends string>(program: Command, usage: Usage, text: string) =>
