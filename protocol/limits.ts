@@ -113,7 +113,7 @@ export interface LimitOut {
   };
 }
 
-/** `/limit` */
+/** The limits of a namespace. */
 export interface LimitsOut {
   readonly Limits: readonly LimitOut[];
 }

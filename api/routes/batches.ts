@@ -26,9 +26,9 @@ export const batchRoutes: Rows = {
     responses: { 200: "BatchAnswer" },
     errors: bodyErrors,
     description: [
-      "A batch has up to 1,000 requests. Each is a `POST /select`, or changes one state or one channel, and none can `wait`. Write `Path` as in a URL.",
+      "A batch has up to 1,000 requests. Each is a `POST /select`, or changes one state or one channel, and none can `wait`.",
       "",
-      "- Each request has the response, limits, rights and log line that it would have alone. The fields `RequestId` and `IfVersion` replace the headers `Request-Id` and `If-Match`.",
+      "- Each request has the response, limits, rights and log line that it would have alone.",
       "- The requests take effect in their order, but **a batch is not a transaction**. A refusal stops no other request, and other clients can come in between. For all or nothing, use `Spawn` in a commit.",
       "- If a request gets 429, 503 or 504, retry the unchanged batch with the same header `Request-Id`. Each request takes effect once.",
       "- The maximum size and the rules of JSON apply to the whole body. For example, one unsafe number refuses the whole batch.",
@@ -46,7 +46,7 @@ export const batchRoutes: Rows = {
     responses: { 200: "BatchLines" },
     errors: bodyErrors,
     description: [
-      "This batch has up to 100 requests, which can `wait` and take effect in any order. It takes those of `POST /batch`, `GET /state/{id}` and `GET /channel`. Each request gets a line of JSON when it is ready. `Request` is its position, `Warning` is its `Slct-Warning`, and `Body` comes last. Skip empty lines.",
+      "This batch has up to 100 requests, which can `wait` and take effect in any order. It takes those of `POST /batch`, `GET /state/{id}` and `GET /channel`. In a line, `Request` is the position, `Warning` is the `Slct-Warning`, and `Body` comes last. Skip empty lines.",
       "",
       "- Rights, rates and the limits of waits apply to each request, and the maximum size to the whole body.",
       "- A change that waits, receives, selects or locks needs its own `RequestId`. The header `Request-Id` has no effect.",

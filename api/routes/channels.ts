@@ -53,7 +53,7 @@ export const channelRoutes: Rows = {
     responses: { 200: "Channel", 201: "Channel" },
     errors: [...bodyErrors, "exists", "closed"],
     description: [
-      'The status is 201, or 200 if the channel exists with this size. You get 409 `closed` if it is closed, and 409 `exists` if it has another size or has waiters. With `"KeepWaiters": true` the waiters stay, and the values of waiting senders fill the buffer. With `"Owner": "order-17"` the channel belongs to that state, if the state exists. That needs no lock.',
+      "The status is 201, or 200 if the channel exists with this size. You get 409 `closed` if it is closed, and 409 `exists` if it has another size or has waiters. With `KeepWaiters`, the values of waiting senders fill the buffer. `Owner` needs no lock.",
     ],
   },
   "DELETE /channel/{chan}": {
@@ -73,7 +73,7 @@ export const channelRoutes: Rows = {
     responses: { 200: "Channel" },
     errors: [...bodyErrors, "closed"],
     description: [
-      'A close wakes all waiters. Current and later receivers get the values in the buffer, and then `Value` with `Ok: false`. Senders get `Ok: false` and `Error: "closed"`. You can close a channel that does not exist yet. A second close gets 409 `closed`. With `"KeepFor": "30d"` the channel is deleted after this time, with the values that are left, unless it has an owner.',
+      'Receivers first get the values in the buffer, and senders get `Error: "closed"`. A second close gets 409 `closed`. `KeepFor` also deletes the values that are left, but spares a channel with an owner.',
     ],
   },
   "POST /channel/{chan}/send": {
@@ -84,9 +84,7 @@ export const channelRoutes: Rows = {
     body: "SendBody",
     responses: { 200: "Result" },
     errors: [...bodyErrors, "not_ready"],
-    description: [
-      'If nobody takes the value within `wait` seconds, you get 409 `not_ready`, and nothing has changed. A node that stops ends the wait early with the same error and `reason: "stopping"`. Then wait for the rest of your time at another node.',
-    ],
+    description: ["docs/api/reference.md#channels has the rules of `wait`."],
   },
   "POST /channel/{chan}/recv": {
     right: "names",

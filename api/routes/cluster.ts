@@ -82,9 +82,7 @@ export const clusterRoutes: Rows = {
     bodyRequired: true,
     responses: { 200: "ConfigChanged" },
     errors: [...bodyErrors, "busy", "no_store"],
-    description: [
-      "You get 400 `bad_request` if the node cannot write to a new store, or if a new store of large values lacks one that a run needs.",
-    ],
+    description: ["You get 400 `bad_request` if the node cannot write to a new store."],
   },
   "GET /cluster/backup": {
     right: "admin",
@@ -129,7 +127,7 @@ export const clusterRoutes: Rows = {
       "Check that the node's process is alive. The header Slct-Ready says whether it knows a leader and has caught up. Only the leader sends Slct-Leader.",
     responses: { 200: "Alive" },
     description: [
-      "A change is faster at the leader, because a follower has to forward it. The leader responds to `/healthz` with `Slct-Leader: free`, or with `busy` if it wants no more clients. A TypeScript client that sends 20 changes per second or more checks that every 5 seconds, and uses a free leader.",
+      "A change is faster at the leader, because a follower has to forward it. The leader responds to `/healthz` with `Slct-Leader: free`, or with `busy` if it wants no more clients.",
     ],
   },
   "GET /readyz": {

@@ -13,9 +13,7 @@ export const inspectionRoutes: Rows = {
     responses: { 200: "Why" },
     errors: ["not_found"],
     description: [
-      'A take is a wait with `Op: "take"`. It has the `Limit` in whose queue it stands, its `Place` among the first 10,000, and up to 10 holders as `Partners`.',
-      "",
-      "slct does not know the code of a workflow, so it infers who could unblock a waiting case. Responses list these states as `Partners`, and `Because` gives the evidence. slct uses the first row that finds any partner.",
+      "slct does not know the code of a workflow, so it infers who could unblock a waiting case. It lists as `Partners` those of the first row that finds any. For a take, it counts the first 10,000 of the queue.",
       "",
       "| `Because` | evidence |",
       "|---|---|",
@@ -26,7 +24,7 @@ export const inspectionRoutes: Rows = {
       "| `name` | The name of the channel begins or ends with the ID of the partner, as in `ledger/booked` or `from-ledger`. |",
       "| `similar` | The partner has served channels with similar names, such as `paid-*`. This never counts for a deadlock. |",
       "",
-      "Some cases are marked `Routine`, and the diagnostics ignore them: a run that listens for its cancellation, an idle object, and the states below `slct.limit/`. A wait at a limit is never an orphan. It is part of a deadlock if at most ten runs without weights hold the limit, and all of them wait too.",
+      "The diagnostics ignore cases that are `Routine`. A wait at a limit is never an orphan. It is part of a deadlock if at most ten runs without weights hold the limit, and all of them wait too.",
       "",
       "These rules hold for all routes of inspection:",
       "",
@@ -47,15 +45,7 @@ export const inspectionRoutes: Rows = {
     description: [
       "The changes are replicated, survive crashes, and are deleted with the state.",
       "",
-      "| `Kind` | further fields |",
-      "|---|---|",
-      "| `created`, `spawned` | `Other` is the parent, or the child. |",
-      "| `sent`, `received`, `closed` | `Select`, `Chan`, and the partner as `Other`. A send into a buffer has no `Other`. |",
-      "| `time`, `default` | `Select` |",
-      "| `handed_out` | The state was delivered. `Worker` is the header `Slct-Worker` (up to 128 bytes), the address of the client, or `callback`. |",
-      "| `error`, `paused` | `Reason` has up to 200 characters. An error is a failed callback or an expired lease. |",
-      "| `taken`, `dropped`, `replaced` | `Select` names the take that had this result. |",
-      "| `put_back`, `changed`, `released`, `resumed`, `done`, `failed` | None. `put_back` is a commit. `changed` is a checkpoint or an amendment, but the checkpoints of a run are not listed. |",
+      "`Other` is the parent, the child, or the partner of a send or a receive. `handed_out` is a delivery, whose `Worker` has up to 128 bytes. `put_back` is a commit, and `changed` a checkpoint or an amendment, but the checkpoints of a run are not listed. `error` is a failed callback or an expired lease. `Reason` has up to 200 characters.",
     ],
   },
   "GET /state/{id}/use": {
@@ -97,7 +87,7 @@ export const inspectionRoutes: Rows = {
     parameters: [...page, "older"],
     responses: { 200: "Findings" },
     description: [
-      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. A page of findings begins with missing workers and versions, released runs, and stopped limits. Failed compensations, unread values, the newest failed and paused states, retrying steps, returned values, full channels and the longest waits follow. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
+      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
     ],
   },
   "GET /waits": {

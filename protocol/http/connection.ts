@@ -1,5 +1,5 @@
 /**
- * The messages on the upgraded connection between a client and a node: docs/decisions/048-upgraded-connections.md.
+ * The messages on the upgraded connection between a client and a node. The reasons are in docs/decisions/048-upgraded-connections.md.
  *
  * A message is a line with a JSON array, its head, and then a body. The head begins with the number of bytes of the
  * body, and with the kind of the message. The names of headers are in lower case.

@@ -21,7 +21,7 @@ export interface FoundRunOut extends RunSummaryOut {
 export interface FoundRunsOut {
   readonly Runs: readonly FoundRunOut[];
   readonly Cursor: string | null;
-  /** Signs that the query has a mistake, in sentences for people. */
+  /** Signs that the query has a mistake. */
   readonly Warnings?: readonly string[];
 }
 
@@ -41,7 +41,7 @@ export interface RunCountOut {
   /** The largest group comes first. There are none without `by`. */
   readonly Groups: readonly RunGroupOut[];
   readonly Cursor: string | null;
-  /** Signs that the query has a mistake, in sentences for people. */
+  /** Signs that the query has a mistake. */
   readonly Warnings?: readonly string[];
 }
 

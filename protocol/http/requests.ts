@@ -9,7 +9,7 @@
 export interface CaseBody {
   readonly Op: 1 | 2 | 3 | 4 | 5 | "recv" | "send" | "time" | "default" | "take";
   /**
-   * `null` is the nil channel. A timer can have its time here, in unix seconds.
+   * `null` is the nil channel, which is never ready. A timer can have its time here, in unix seconds.
    * @jsonType ["string", "number", "null"]
    */
   readonly Chan?: string | number | null | undefined;
@@ -31,8 +31,7 @@ export interface CaseBody {
   /** The receive, send or take takes part from then on. */
   readonly NotBefore?: number | string | null | undefined;
   /**
-   * Which run a receive at a result channel means: `spawned`, `unread`, or unix milliseconds at which the run existed. If
-   * that run is gone, the receive ends at once with the error `gone`.
+   * Which run a receive at a result channel means: `spawned`, `unread`, or unix milliseconds at which the run existed.
    * @jsonType ["number", "string", "null"]
    */
   readonly OfRun?: number | string | null | undefined;
@@ -109,7 +108,7 @@ export interface SelectBody {
    */
   readonly ID: string;
   readonly Cases?: readonly CaseBody[] | null | undefined;
-  /** With `timely`, only the cases that were ready before an overdue timer can win. Responses show it as `random`. */
+  /** Which of several ready cases fires: see `Select`. Default: `random`. */
   readonly Choice?: "random" | "order" | "timely" | null | undefined;
   /** Only for runs: when this select resolves, the offers with the same group stay in their queues. */
   readonly Group?: string | null | undefined;
@@ -165,7 +164,7 @@ export interface CloseItem {
 }
 
 /**
- * What a state must be for a change. It must exist.
+ * A change gets 412 `version_mismatch` unless the state exists and meets these conditions.
  * @jsonStrict
  */
 export interface IfBody {
@@ -208,9 +207,11 @@ export interface ContentBody {
    * @maximum 9007199254740991
    */
   readonly AttemptsMax?: number | null | undefined;
-  /** The change that ends or deletes the state closes those of these channels that are open. It stays if it is left out. */
+  /** Up to 8 channels, with values of up to 1 KiB, that close when the state ends or is deleted. A channel that nobody has
+   * made or owns then belongs to the state. The field stays if it is left out. */
   readonly AtEnd?: readonly (string | CloseItem)[] | null | undefined;
-  /** The ID of a select whose result ends a pause. It stays if it is left out. */
+  /** The ID of a select whose result ends a pause, even one that the lease owner begins before it has seen that result.
+   * The field stays if it is left out. */
   readonly ResumeOn?: string | null | undefined;
   /** The state is a limit, at which selects can take places. */
   readonly Limit?: LimitBody | null | undefined;
@@ -229,7 +230,7 @@ export interface SpawnBody extends ContentBody {
 /** A change of the journal of a state. */
 export interface JournalBody {
   /**
-   * Keep the first entries only. Default: all.
+   * Keep only this many entries. You get 400 if the journal has fewer. Default: all.
    * @minimum 0
    */
   readonly Keep?: number | null | undefined;
@@ -255,15 +256,15 @@ export interface ExtrasBody {
   /** The lock of the delivery. It can also be in the header `Slct-Lock`. */
   readonly Lock?: string | null | undefined;
   /**
-   * Up to 64 characters that tell this commit from the others under its lock. Only a request with the same `Lock` and
-   * `CommitID` counts as its repetition, so the node need not compare their bodies.
+   * Up to 64 characters that tell this commit from the others under its lock. The node then
+   * compares only these to recognise a retry.
    */
   readonly CommitID?: string | null | undefined;
-  /** Stores the change, and keeps and extends the lease. */
+  /** Makes the commit a checkpoint. It keeps the results and the lease, which it renews once a twentieth of it has passed. */
   readonly Hold?: boolean | null | undefined;
   /** The state ends without selects, as `failed` instead of `done`. */
   readonly Failed?: boolean | null | undefined;
-  /** IDs of selects to withdraw. */
+  /** IDs of selects to withdraw. One that has a result already gets 409 `already_resolved`. */
   readonly Cancel?: readonly string[] | null | undefined;
   readonly Make?: readonly MakeBody[] | null | undefined;
   readonly Close?: readonly (string | CloseItem)[] | null | undefined;
@@ -275,7 +276,7 @@ export interface ExtrasBody {
   /** A spawned state that exists refuses the whole request. */
   readonly Strict?: boolean | null | undefined;
   readonly If?: IfBody | null | undefined;
-  /** Channels to delete first, if they are closed. */
+  /** Channels to delete first, if they are closed. Other states remain their owners. */
   readonly Reopen?: readonly string[] | null | undefined;
   /** IDs of selects to withdraw, which the request lists again with other cases. */
   readonly Replace?: readonly string[] | null | undefined;
@@ -292,13 +293,13 @@ export interface ExtrasBody {
   readonly Unread?: readonly UnreadItem[] | null | undefined;
   /** Only for runs: the inbox or channel of each value that the run has dropped, for the finding `unread`. */
   readonly Dropped?: readonly string[] | null | undefined;
-  /** The names of the places to release. */
+  /** The names of the permits to free. A rate does not count them, unless you spend them. A state can have 1,024 permits. */
   readonly Free?: readonly string[] | null | undefined;
-  /** Names of places whose work has begun. Those at rates count as starts from now on. */
+  /** The names of permits whose work has begun. A rate counts them for one period from now. The end of the state spends them too. */
   readonly Spend?: readonly string[] | null | undefined;
-  /** `Spend` takes effect after this duration, such as "1s", unless a later commit spends the places before. */
+  /** `Spend` takes effect after this duration, such as "1s", unless a later commit spends the permits before. */
   readonly SpendAfter?: string | null | undefined;
-  /** No take passes these limits for a time. */
+  /** No take passes these limits for a time. Use it when the limited service has responded with 429. */
   readonly Rest?: readonly RestBody[] | null | undefined;
 }
 
@@ -333,14 +334,14 @@ export interface PatchBody extends ExtrasBody, ContentBody {
    * instead. Its `Selects` lack their `Result`, which is in `Results`.
    */
   readonly Brief?: boolean | null | undefined;
-  /** The change needs no lock. It ends the lease and the pause, and removes all selects before `Add`. */
+  /** The change needs no lock. It ends the lease and the pause, and removes all selects and results before `Add`. */
   readonly Force?: boolean | null | undefined;
   /**
    * The change needs no lock, ends the pause, and keeps the selects. Data, Journal, Callback or Priority ends the
-   * lease.
+   * lease, and the next owner gets the results again.
    */
   readonly Amend?: boolean | null | undefined;
-  /** The old `Data` becomes the field with this name of the new `Data`. */
+  /** The old `Data` becomes this field of the new `Data`. Together they can have 16 MiB and 128 levels. */
   readonly Nest?: string | null | undefined;
 }
 

@@ -6,7 +6,7 @@
  */
 import type { CallbackBody, LeaseTime } from "./requests.js";
 
-/** An Op of the timeline, or the name of a step. */
+/** The name or the Op of a step. */
 type Point = string | number | null;
 
 /** An object of strings that the run passes on to everything that it starts. */
@@ -101,7 +101,7 @@ interface Forcible {
 }
 
 interface Accepting {
-  /** The names of up to 100 steps or child workflows that may be set aside, such as those of a `catch`. */
+  /** Up to 100 names of steps or child workflows that may be set aside. */
   readonly Accept?: readonly string[] | undefined;
 }
 
@@ -223,11 +223,11 @@ export interface FailBody extends Task {
     readonly Code?: string | null | undefined;
     /** Any JSON. */
     readonly Details?: unknown;
-    /** Text: the class of what the code threw. Other JSON is ignored. */
+    /** Text: the class of what the code threw, such as "KeyError". */
     readonly Class?: unknown;
-    /** A list of texts: the stack frames of the user's code, the innermost first. Other JSON is ignored. */
+    /** The stack frames of the user's code, the innermost first: `["scan (ocr.py:12)"]`. */
     readonly Frames?: unknown;
-    /** An object with Message, and optionally Code, Class, Frames and Cause. Other JSON is ignored. */
+    /** An object with Message, and optionally Code, Class, Frames and Cause. */
     readonly Cause?: unknown;
   };
   /** No further attempt follows. */
@@ -298,9 +298,9 @@ interface DefinedLimitBody {
   readonly Name?: string | null | undefined;
   /** Such as 5, "100/15m" or "none". */
   readonly Value: string | number;
-  /** The key of a run: {"Field": "name"} in its input, or "code" if only a worker can compute it. */
+  /** The key of a run: {"Field": "customer.id", "Default": 1} in its input, or "code" if only a worker can compute it. */
   readonly Key?: unknown;
-  /** The weight of a run: {"Field": "name"} in its input, or "code" if only a worker can compute it. */
+  /** The weight of a run, written like Key. */
   readonly Weight?: unknown;
   /** What a new run does at a full limit. Default: it waits. */
   readonly Full?: "wait" | "drop" | "replace" | null | undefined;

@@ -1,5 +1,5 @@
 /**
- * The bodies and responses of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have
+ * The responses of the routes for runs, tasks and workers, spelled as on the wire. Times are unix milliseconds, and names have
  * their namespace. The schemas of the responses are generated from these types: api/contract.ts.
  */
 import type { Json } from "./responses.js";
@@ -340,7 +340,7 @@ export interface BriefOut {
   readonly Warnings?: readonly string[];
 }
 
-/** `POST /run/{id}/tell` */
+/** The response to a signal. */
 export interface ToldOut {
   readonly ID: string;
   readonly Inbox: string;
@@ -377,11 +377,11 @@ export interface ProgressOut {
 export const actions = ["cancel", "terminate", "retry", "resume", "tell"] as const;
 export type Action = (typeof actions)[number];
 
-/** Why every surface refuses `force` together with a filter. */
+/** Why the API, the SDKs and the command refuse `force` together with a filter. */
 export const noForce =
   'A repair by filter takes no "force", because each run has its own risk. Force the runs one by one, or name the steps that may be set aside with "accept".';
 
-/** `POST /run/{id}/ask` */
+/** The reply to a request. */
 export interface AnsweredOut {
   readonly ID: string;
   /** The name of the request. */
@@ -420,7 +420,7 @@ export interface RetryOut {
   readonly Dropped?: readonly DroppedOut[];
   /** Only a resume has this field. It is false if the run was not paused. */
   readonly Resumed?: boolean;
-  /** What the repair does not do, in sentences for people. */
+  /** What the repair does not do. */
   readonly Warnings?: readonly string[];
 }
 
@@ -487,7 +487,7 @@ export interface RunsChangedOut {
   readonly Complete?: boolean;
   /** Only the dry run of a retry or a resume has this. Join the plans of all pages, and give them as `IfPlan`. */
   readonly Plan?: string;
-  /** Signs that `Where` has a mistake, in sentences for people. */
+  /** Signs that `Where` has a mistake. */
   readonly Warnings?: readonly string[];
   readonly Cursor: string | null;
 }

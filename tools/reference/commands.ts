@@ -32,18 +32,6 @@ const meanings: Readonly<Record<keyof typeof exits, string>> = {
   brokenPipe: "The reader of its output has ended.",
 };
 
-const negativeOutcomes = [
-  ["`status`, `check`, `run check`", "it has found a problem"],
-  ["`run result`", "the run has ended with an error"],
-  [
-    "`run cancel`, `run terminate`, `run resume`, `run retry`",
-    "a run stays unchanged, because it had ended, was not paused, or had not failed",
-  ],
-  ["`run ask`", "the workflow has refused the request"],
-  ["`schedule trigger`", "the run was skipped"],
-  ["`recv`", "the channel is closed"],
-];
-
 export function commandsPage(): string {
   const program = buildProgram();
   const commands = commandsOf(program);
@@ -85,11 +73,13 @@ function exitCodes(): string[] {
       ["code", "meaning"],
       [
         ["0 to 63", "For `select`, this is the number of the case."],
-        ["1", "The command has worked, but the outcome is negative: see the next table."],
+        [
+          "1",
+          "The command has worked, but the outcome is negative: for example, a run has failed. The section of the command says when.",
+        ],
         ...errors,
       ],
     ),
-    ...tableOf(["command", "exits with 1 if"], negativeOutcomes),
   ];
 }
 

@@ -9,13 +9,17 @@ import { shapes, type Schema } from "./shapes.js";
 /** Schemas that have a section on the page, by their names. */
 export type Sections = Readonly<Record<string, Schema>>;
 
+type Section = readonly [name: string, schema: Schema];
+
 /** An object refers to a section for its fields only if that saves at least this many. */
-const inheritedMin = 3;
+const inheritedMin = 4;
 
 /** Fields without a description share a line for each type. The fields of a nested object are indented below it. */
 export function fieldsList(schema: Schema, sections: Sections): string[] {
-  const [baseName, base] = baseOf(schema, sections) ?? [];
-  const own = Object.entries(schema.properties ?? {}).filter(([name]) => base?.properties?.[name] === undefined);
+  const bases = basesOf(schema, sections);
+  const own = Object.entries(schema.properties ?? {}).filter(
+    ([name]) => !bases.some(([, base]) => base.properties?.[name]),
+  );
   const rows = own.map(([name, field]) => ({
     title: code(name) + (schema.required?.includes(name) ? "" : "?"),
     type: typeOf(field),
@@ -26,16 +30,16 @@ export function fieldsList(schema: Schema, sections: Sections): string[] {
   const lines = [...alike.values()].flatMap((group) =>
     group.slice(0, 1).flatMap(({ type, meaning, nested }) => {
       const titles = group.map(({ title }) => title).join(", ");
-      return [`- ${titles} (${type})${meaning && `: ${meaning}`}`, ...nested.map((line) => `  ${line}`)];
+      const line = `- ${titles}${type === "string" ? "" : ` (${type})`}${meaning && `: ${meaning}`}`;
+      return [line, ...nested.map((inner) => `  ${inner}`)];
     }),
   );
-  const optional = base?.required?.length && schema.required === undefined ? ", each optional" : "";
+  const inherited = bases.map(([name, { properties = {}, required = [] }]) => {
+    const isOptional = required.some((field) => field in properties && !schema.required?.includes(field));
+    return `- The fields of ${linkTo(name)}${isOptional ? ", which can be missing" : ""}`;
+  });
   const parts = alternativesOf(schema).filter((part) => shapeOf(part) === undefined);
-  return [
-    ...(baseName === undefined ? [] : [`- All fields of ${linkTo(baseName)}${optional}`]),
-    ...lines,
-    ...parts.flatMap((part) => fieldsList(part, sections)),
-  ];
+  return [...inherited, ...lines, ...parts.flatMap((part) => fieldsList(part, sections))];
 }
 
 /** The names of the schemas to which this one refers. */
@@ -56,7 +60,7 @@ export function typeOf(schema: Schema): string {
 }
 
 export function plainTypeOf(schema: Schema): string {
-  if (schema.items !== undefined) return `list of ${typeOf(schema.items)}`;
+  if (schema.items !== undefined) return `${typeOf(schema.items).replace(/.* or .*/, "($&)")}[]`;
   const values = schema.enum ?? (schema.const === undefined ? undefined : [schema.const]);
   if (values !== undefined) return values.flatMap((one) => (one === null ? [] : code(String(one)))).join(", ");
   const types = new Set(schema.anyOf?.map(typeOf) ?? [schema.type ?? "JSON"].flat());
@@ -75,13 +79,17 @@ function shapeOf({ enum: values, properties }: Schema): string | undefined {
   return Object.entries(shapes).find(([, shape]) => isSame(shape))?.[0];
 }
 
-/** The section with the most fields among those whose fields this object has too. */
-function baseOf(schema: Schema, sections: Sections): readonly [string, Schema] | undefined {
+/** The sections whose fields this object has too. Of those that share a field, only the largest counts. */
+function basesOf(schema: Schema, sections: Sections): Section[] {
   const fieldsOf = ({ properties = {} }: Schema) => Object.entries(properties);
   return Object.entries(sections)
     .filter(([, base]) => base !== schema && fieldsOf(base).length >= inheritedMin)
     .filter(([, base]) => fieldsOf(base).every(([name, one]) => isDeepStrictEqual(one, schema.properties?.[name])))
-    .sort(([, a], [, b]) => fieldsOf(b).length - fieldsOf(a).length)[0];
+    .sort(([, a], [, b]) => fieldsOf(b).length - fieldsOf(a).length)
+    .filter(
+      ([, base], position, all) =>
+        !all.slice(0, position).some(([, larger]) => fieldsOf(base).some(([name]) => larger.properties?.[name])),
+    );
 }
 
 function alternativesOf({ items, anyOf = [] }: Schema): readonly Schema[] {

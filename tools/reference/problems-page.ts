@@ -7,8 +7,7 @@ import { code, table } from "./markdown.js";
 
 const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: string; readonly remedy: string }>> = {
   retrying: {
-    meaning:
-      "A step has failed, and will be tried again at `NextAt`. `Attempt` is the number of that attempt, and `AttemptsMax` that of the last one.",
+    meaning: "A step has failed, and will be tried again at `NextAt`.",
     remedy:
       "Repair the system that the step calls before its last attempt. By default that comes after about an hour, and pauses the run. `slct run retry ID --now` skips the wait, and `slct run settle` gives the step its outcome.",
   },
@@ -71,6 +70,10 @@ const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: strin
   },
 };
 
+const grouped =
+  "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.";
+const single = "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.";
+
 const findings: Readonly<Record<FindingOut["Kind"], string>> = {
   circle:
     "States wait for each other in a deadlock. All their known senders and receivers wait too, and no plain HTTP request was the last to serve one of their cases. If a timer can end the deadlock, the finding has `Until`, and appears only after `older`.",
@@ -79,26 +82,23 @@ const findings: Readonly<Record<FindingOut["Kind"], string>> = {
   full: "A buffer has been full for `older`. A buffer for one value counts only while a sender waits.",
   failed:
     "The state has ended as `failed`, and has `Ended: true`. A run that has failed with its own `Failure`, such as a declined card, is an outcome and is left out. So this lists failures that nobody has decided: those with `maybeDone`, such as a step without further attempts, and those with a [code of slct](errors.md) or an HTTP status as their code, such as `timeout`. It includes a child or a task whose caller has handled the failure, until that is retried or deleted. Or the state is paused with the `Problem` `bug`, `refused` or `out_of_attempts`.",
-  held: "Runs have [this problem](#problems-of-runs). Those of one workflow are one finding, with up to 10 of them as `Members`.",
-  no_worker:
-    "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
-  no_version:
-    "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
-  given_back:
-    "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
+  held: grouped,
+  no_worker: grouped,
+  no_version: grouped,
+  given_back: grouped,
   stopped:
     "A limit is set to 0, for all keys or for some, and runs or steps wait at it. `Chan` is the ID of the limit, which the prefix must cover, and `Members` are the first that wait. `slct limit set` or `slct limit reset` lets them pass.",
   retrying: "A step has been failing for `older`, or is at its tenth attempt or a later one.",
-  stalled: "A run has [this problem](#problems-of-runs).",
+  stalled: single,
   stuck: "A run has had [this problem](#problems-of-runs) for `older`, and is no `circle` or `orphan`.",
   undelivered: "A signal has waited for `older` for [a run that does not exist](../sdk/waiting.md#signals).",
   unread:
     "A run has received values at a shared channel, and its code has not dealt with them. It has ended, or is paused with them. `slct run show ID` shows each value and its sender. Check whether the value has had an effect, and send it again if not. Then delete an ended run with `slct state rm ID`, because retention keeps it.",
   returned:
     "A value has returned to its channel from a run that was stopped, and has waited there for ten minutes and for `older`. Its sender was told that it is sent. `slct chan show CHAN` shows it, and the next receiver gets it.",
-  code_changed: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
-  too_large: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
-  owed: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
+  code_changed: single,
+  too_large: single,
+  owed: single,
 };
 
 export function problemsPage(): string {
@@ -111,15 +111,18 @@ export function problemsPage(): string {
       ["code", "meaning", "what helps"],
       Object.entries(problems).map(([name, { meaning, remedy }]) => [code(name), meaning, remedy]),
     ),
-    "To resume all paused runs of a workflow, use `slct run resume --type order`. To list runs with a problem, use `slct run ls --status` with `retrying`, `paused` or `owed`, or a [query](../queries.md) such as `problem == 'stuck'`.",
+    "To list runs with a problem, use `slct run ls --status` with `retrying`, `paused` or `owed`, or a [query](../queries.md) such as `problem == 'stuck'`.",
     "The search for the problem `stuck` reads up to 300 runs. Of a limit it knows 10 holders, and those whose children wait there.",
     "## Findings",
     "`slct findings` and [`GET /findings`](routes.md#get-findings) search the whole cluster. They report long waits after `older` seconds, by default 60. Each finding has one of these kinds:",
     table(
       ["kind", "meaning"],
-      Object.entries(findings).map(([name, meaning]) => [code(name), meaning]),
+      [...Map.groupBy(Object.entries(findings), ([, meaning]) => meaning)].map(([meaning, kinds]) => [
+        kinds.map(([name]) => code(name)).join(", "),
+        meaning,
+      ]),
     ),
-    "For a problem of a run, `Error` has the message and `Problem` the code. A pause that a person has asked for is not a finding, and a run with a callback never lacks a worker.",
+    "A pause that a person has asked for is not a finding, and a run with a callback never lacks a worker.",
     "A finding describes the past, so any client can still send the missing value. slct [infers the senders and receivers](routes.md#get-stateidwhy) of a channel. It cannot find a deadlock between states that have never exchanged a value, unless owners or names connect them.",
   ];
   return `${parts.join("\n\n")}\n`;

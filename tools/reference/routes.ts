@@ -46,7 +46,7 @@ export function routesPage(): string {
     "# Routes",
     "This page has every route of the HTTP API, and is generated from `GET /openapi.json`. " +
       "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../api/reference.md), and the codes in [HTTP errors](../api/errors.md). " +
-      "A field with `?` can be missing. A request that succeeds gets 200, unless its route names other statuses.",
+      "A field with `?` can be missing, and a field or parameter without a type is a string. A request that succeeds gets 200, unless its route names other statuses.",
     [...byTag.keys(), "Schemas"].map(linkTo).join(" · "),
     "## Rules of all routes",
     "These rules add to [the main ones](../api/reference.md#rules-of-all-routes).",
@@ -64,7 +64,10 @@ export function routesPage(): string {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, schema]) => [`### ${name}`, ...schemaOf(schema)]),
   ];
-  return `${page.filter((part) => part !== "").join("\n\n")}\n`.replace(/docs\/([\w/-]+\.md)/g, "[$1](../$1)");
+  return `${page.filter((part) => part !== "").join("\n\n")}\n`.replace(
+    /docs\/([\w/-]+\.md)(#[\w-]+)?/g,
+    "[$1](../$1$2)",
+  );
 }
 
 function isRepeated<T>(one: T, position: number, all: readonly T[]): boolean {

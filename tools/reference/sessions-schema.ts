@@ -25,6 +25,13 @@ const typeNames = new Map<SchemaObject, string>([
   [event, "event"],
 ]);
 
+/** Short names for the most frequent ranges of numbers. */
+const rangeNames = new Map([
+  ["integer (0 or more)", "count"],
+  ["integer (1 or more)", "positive"],
+  ["number (0 or more)", "amount"],
+]);
+
 /** The page with its section `Schema` written again. */
 export function withSessionsSchema(page: string): string {
   const [before = ""] = page.split(`\n${heading}\n`);
@@ -32,6 +39,7 @@ export function withSessionsSchema(page: string): string {
     heading,
     "This section is generated from the schemas of the host. `REWRITE=1 npx vitest run test/check/reference` writes it again.",
     `A field with \`?\` is optional, and \`[x]\` is a list of \`x\`. A \`name\` is a ${code(plainTypeOf(name))}. An \`error\` is ${code(plainTypeOf(errorSchema))}. ` +
+      [...rangeNames].map(([range, short]) => `${code(short)} means ${code(range)}. `).join("") +
       `A \`Value\`, an \`Input\` or \`Details\` that is not listed here is any JSON with at most ${levelsMax} levels. ` +
       "The service has narrower limits for some values, such as IDs, labels and priorities.",
     "### The first request",
@@ -60,7 +68,11 @@ function kindsTable(union: SchemaObject, tag: string): string {
     const { [tag]: tagged, ...properties } = kind["properties"] as Fields;
     return [code(tagged?.["const"] as string), code(fieldsText({ ...kind, properties }))];
   });
-  return table([code(tag), "fields"], rows);
+  const alike = Map.groupBy(rows, ([, fields]) => fields);
+  return table(
+    [code(tag), "fields"],
+    [...alike].map(([fields = "", kinds]) => [kinds.map(([kind]) => kind).join(", "), fields]),
+  );
 }
 
 function fieldsOf({ properties, required = [] }: SchemaObject): (readonly [field: string, type: string])[] {
@@ -77,7 +89,8 @@ function fieldsText(schema: SchemaObject): string {
 }
 
 function typeOf(schema: SchemaObject): string {
-  return typeNames.get(schema) ?? plainTypeOf(schema);
+  const type = typeNames.get(schema) ?? plainTypeOf(schema);
+  return rangeNames.get(type) ?? type;
 }
 
 function plainTypeOf(schema: SchemaObject): string {
@@ -88,7 +101,7 @@ function plainTypeOf(schema: SchemaObject): string {
   if ("properties" in schema) return `{${fieldsText(schema)}}`;
   if ("additionalProperties" in schema) return `object of ${inner("additionalProperties")}s`;
   if ("items" in schema) return `[${inner("items")}]${rangeOf(schema["minItems"], schema["maxItems"], " items")}`;
-  const type = [schema.type ?? "any JSON"].flat().join(" or ");
+  const type = [schema.type ?? "JSON"].flat().join(" or ");
   const lengths = rangeOf(schema["minLength"], schema["maxLength"], " characters");
   return type + lengths + rangeOf(schema["minimum"], schema["maximum"], "");
 }

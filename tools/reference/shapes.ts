@@ -45,7 +45,7 @@ export const shapes: Readonly<Record<string, Schema>> = {
   RunStatus: at("Run.Status"),
   RunSummary: at("Runs.Runs"),
   Settings: at("Config.Settings"),
-  StateFields: commonFields("Spawn", "PutBody"),
+  StateFields: commonFields("Spawn", "PatchBody"),
   StateStatus: at("State.Status"),
 };
 

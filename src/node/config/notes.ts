@@ -20,7 +20,6 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
     "This option founds the cluster at the first start, and adds no node later. To begin with one node and add others later, let it name the node itself, so that the others can reach it.",
     "To correct an address, change the option on every node and restart them. Once you have added or removed a member, use [`slct member move`](operations.md#move-a-node-or-the-leadership) instead.",
   ],
-  peerKeyFile: ["If a node has another key, both sides log `the two nodes have no common peer key`."],
   allowHost: [
     "These names are always allowed:",
     list(
@@ -32,7 +31,7 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
   tokensFile: [
     "Each line has the name of a token, its SHA-256 hash and its rights, as [`slct token new`](reference/commands.md#slct-token-new) prints them. A comment begins with `#`, on its own line or after the hash. Lines with the same name share their limits. Lines that begin with `oidc:` or `group:` set up the [sign-in](sign-in.md) of people.",
     "Lists, polls and events need a `prefix=` that the token covers. `/healthz` and `/readyz` need no token. Responses leave out the names that the token may not read, such as the `Owners` of a shared channel. The log line of a change has the name of the token, the address, the path and the log index.",
-    "If the file cannot be read or parsed, or has two tokens on one line, the node exits with 78 at its start. A running node keeps the last good file, and raises the alarm `bad_file`. The files of the peer keys and of the certificate follow the same rule. All files of a node can be Kubernetes secrets or systemd credentials.",
+    "If the file cannot be read or parsed, the node exits with 78 at its start. [Files that change](security.md#files-that-change) has the rules for a running node. All files of a node can be Kubernetes secrets or systemd credentials.",
     "A file with a mistake in the rights of a token is used, so that a removed token stops working in any case. The node raises `bad_file` and logs the line, and `slct check` refuses the file. A mistake is a word that is probably not meant as a prefix, such as `Read`, `--read`, `rate=1k`, a comment, or a word with quotes or commas. The token gets the narrower right: for example, it can only read the prefixes after `--read`. If you do mean such a prefix, percent-encode it.",
     "When a token loses a right, its leases last until their time. Its open requests end in these ways:",
     list(
@@ -44,15 +43,15 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
     ),
   ],
   tlsCert: [
-    "With a certificate that is empty, expired or not yet valid, the node starts and raises the alarm `bad_file`. A running node keeps the last good certificate, and raises the same alarm.",
+    "With a certificate that is empty, expired or not yet valid, the node starts and raises the alarm `bad_file`.",
     "A node checks the certificate of each node to which it forwards a request of a session. That certificate must have the name or the address that `--members` gives. For a private authority, put `NODE_EXTRA_CA_CERTS` into the environment of the nodes.",
     "Once a node has had a session, it also serves its whole API without TLS at a free port of 127.0.0.1, for its host. Tokens apply there too.",
   ],
-  retentionMs: ["This flag is for a new cluster. Later, use [`slct config set retention`](#settings-of-the-cluster)."],
+  retentionMs: ["Later, use [`slct config set retention`](#settings-of-the-cluster)."],
   backupTo: [
-    "The leader uploads new entries every `--backup-interval-ms`, and nothing while the cluster is idle. A leader that is stopped first uploads its last entries, for at most two seconds. It uploads a snapshot of all records once a day, or earlier when the log since the last snapshot is larger than both that snapshot and 16 MiB.",
-    "The leader copies each large value before the entry that refers to it. If a copy fails or takes more than five seconds, the log continues, and the backup counts as behind until the value has followed. The sweep deletes a copy when no kept moment needs it.",
-    "`slct_backup_lag_seconds` is the age of the oldest write that a restore would lack. A new leader that cannot reach the store counts from its election. The alarm `backup_behind` begins at 30 seconds, or at twice the interval if that is longer. A failure to delete old objects raises no alarm, but `slct status` shows it in the line of the backup.",
+    "A leader that is stopped first uploads its last entries, for at most two seconds. It uploads a snapshot of all records once a day, or earlier when the log since the last snapshot is larger than both that snapshot and 16 MiB.",
+    "The leader copies each large value before the entry that refers to it. If a copy fails or takes more than five seconds, the log continues, and the backup counts as behind until the value has followed.",
+    "The alarm `backup_behind` begins at 30 seconds, or at twice the interval if that is longer. A failure to delete old objects raises no alarm, but `slct status` shows it in the line of the backup.",
     "A cluster that was not restored logs `backup.others` when it begins its backup next to another one. If that cluster should have had the data, stop it, empty its directory, and restore.",
   ],
   backupKeyFile: [
@@ -67,14 +66,14 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
   ],
   backupKeep: ["The newest snapshot always stays."],
   valuesTo: [
-    "The values are stored below `<cluster ID>/values/`. Only a codec encrypts them there. If the store fails, the node logs `values.failed` once, and counts `slct_value_store_failures_total`.",
+    "The values are stored below `<cluster ID>/values/`. Only a codec encrypts them there. If the store fails, the node logs `values.failed` once.",
     "[Change the store](backup.md#change-the-store) with `slct config set values-to`.",
   ],
   valuesKeep: [
     "A file of `slct backup` has its own copies. Only a file without values needs this time to be its age plus two days.",
   ],
   hostSessions: [
-    "A worker that gets 503 tries the next node. A node without a host responds with 404. The first session starts the host in a thread of its own. The host acts with the token of each worker, and has no rights itself. All tokens share its sessions and its memory.",
+    "The host acts with the token of each worker, and has no rights itself. All tokens share its sessions and its memory.",
     "The log line `session_ended` has `worker`, `reason`, and one of these codes. The worker usually gets the same code and reason.",
     list(
       "`stopped`, `closed`: The worker has stopped, or its connection was closed.",
@@ -86,7 +85,7 @@ export const notes: { readonly [Name in OptionName]?: readonly string[] } = {
       "`overloaded`: The host has too little memory.",
       "`internal`: The thread has failed. The log line `host_lost` has the error.",
     ),
-    "Each URL of `--members` must lead to its own node, and not to a balancer. If a node cannot forward a request of a session within 10 seconds, the response and the log line `session_relay` say why.",
+    "Each URL of `--members` must lead to its own node, and not to a balancer. A node that cannot forward a request of a session within 10 seconds logs `session_relay`.",
     "Watch for `slct_host_sessions` near this option, for any increase of `slct_host_restarts_total`, and for codes other than `stopped`, `closed` and `no_leader` in `slct_host_sessions_ended_total`. If you change this option or `--host-memory`, change its value in the alerts too.",
   ],
   hostMemory: [
