@@ -222,16 +222,7 @@ export interface ClientOptions extends TransportOptions {
   /**
    * Encodes all values of users, for example to encrypt them. In a list, the first codec writes and all of them read.
    * A worker with this client uses it too. Default: plain JSON.
-   * @remarks
-   * A codec is the result of `encrypted` or `packed`, or your own `{ name, encode, decode }`.
-   *
-   * - It also encodes headers, errors, the messages of bugs, and the reasons of cancellations and terminations.
-   * - It never encodes IDs, labels and `p.vars`, which include saved flows. Nor does it encode the names of workflows,
-   *   activities, channels, signals and headers, the codes of errors, the names, keys and weights of limits, the times
-   *   of schedules, or what you give to `putState` and `pauseState`.
-   * - The nodes can read the seed of a run until a worker has begun it.
-   *
-   * A worker that cannot decode a value releases its run, and warns. A client throws `bad_answer`.
+   * @see docs/sdk/values.md#codecs
    */
   readonly codec?: Codec | Codecs;
   /**

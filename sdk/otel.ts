@@ -36,20 +36,16 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * worker({ workflows, endpoints, interceptors: [tracing()] });
  * ```
  * @remarks
- * It needs the package `@opentelemetry/api`. It makes these spans, each with the attribute `slct.run.id`:
+ * It needs the package `@opentelemetry/api`. Each span has the attribute `slct.run.id`, and `error.type` after an
+ * error.
  *
- * - `start order`, `tell order`, `cancel order` and `retry order` are children of the active span of the caller.
- * - `workflow order` stands for the run. Its parent is the start, or the parent run. The trace of a scheduled run begins
- *   with that run.
- * - `step pack` and `activity charge` are children of the run, one for each attempt.
- * - `inbox approve` is a child of the run, with a link to the sender.
- * - `end order` and `pause order` are children of the run, with the error if there is one.
+ * - `start order`, `tell order`, `cancel order` and `retry order` are children of the caller's active span.
+ * - `workflow order` stands for the run, below its start or its parent run.
+ * - Its children are `step pack` and `activity charge` for each attempt, `inbox approve` with a link to the sender,
+ *   `pause order` and `end order`.
  *
- * A span with an error has `error.type`: the code of the error, or else its name.
- *
- * A run can outlive every worker, so the spans of a run, a pause and an end have no duration. A crash, a pause or a
- * compensation can repeat a span. The polls and writes of the worker are not traced, but the requests of your steps are.
- * Those of a client are traced only with `batch: false`, because they otherwise share one connection.
+ * The spans of a run, a pause and an end have no duration. A crash, a pause or a compensation can repeat a span. The
+ * HTTP requests of a client are traced only with `batch: false`.
  */
 export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
   const parentOf = (headers: RunHeaders) => propagation.extract(ROOT_CONTEXT, headers);

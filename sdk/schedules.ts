@@ -63,20 +63,13 @@ export interface Schedules {
    * skipped.
    * @param options `at` is an earlier time of the schedule whose run is missing: unix ms, a date, or RFC 3339
    * @throws Failure `exists` if that time has a run, `bad_request` if it is no past time of the schedule
-   * @remarks
-   * The time `at` may lie before you have set the schedule, so you can fill in earlier nights. `overlap` counts, so
-   * start several missed runs one after the other. With `overlap: "cancel"`, the trigger cancels the open run. After
-   * the retention time, slct no longer knows whether a time had a run.
    */
   trigger(name: string, options?: { readonly at?: number | string | Date | undefined }): Promise<string | undefined>;
   /** Runs that have started continue. A queued run does not start. */
   remove(name: string): Promise<void>;
   /**
-   * Yields all schedules. Read them with `for await`.
-   * @remarks
-   * Each schedule has `{ process, next, last }`: its workflow, its next time and its last run. `skippedRuns` and
-   * `missedRuns` are totals, and `lastSkipped` and `lastMissed` have the last times. One outage counts at most 1,000,
-   * and the times during a pause do not count.
+   * Yields all schedules, each with its workflow (`process`), its `next` time, its `last` run, and its skipped and
+   * missed runs. One outage counts at most 1,000 of those.
    */
   list(): AsyncGenerator<ScheduleView>;
 }
@@ -91,9 +84,6 @@ const prefix = `${scheduleName}/`;
  * worker({ workflows: [report, ...scheduler.workflows], endpoints });
  * await schedules(client).set("nightly", report, "eu", { cron: "0 2 * * *", timeZone: "Europe/Berlin" });
  * ```
- * @remarks
- * A worker executes the calls that change a schedule. A call throws `not_ready` if no worker has replied within 30 s,
- * and still takes effect when one comes.
  */
 export function schedules(client: Client): Schedules {
   return {

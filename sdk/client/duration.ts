@@ -4,11 +4,8 @@
 import { durationMs as msOf, unambiguous, type Duration } from "../values/duration.js";
 
 /**
- * Converts a duration to whole milliseconds.
+ * Converts a duration to whole milliseconds. A string has the units `ms`, `s`, `m`, `h`, `d` and `w`, or their words.
  * @throws RangeError for a duration that is negative, infinite or invalid
- * @remarks
- * A string has the units `ms`, `s`, `m`, `h`, `d` and `w`, or their words. `"1M"` throws, because it could
- * mean a minute or a month.
  */
 export function durationMs(duration: Duration): number {
   return msOf(unambiguous(duration));

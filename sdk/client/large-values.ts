@@ -117,18 +117,7 @@ export function largeValueCalls(store: ValueStore, codecs: Codecs) {
      * Reads a value that `run.get`, `getTimeline` or `getState` shows as a reference, because it is large. Any other value
      * is returned as it is, with its bytes as a `Uint8Array`.
      * @throws SlctError `bad_answer` if the store lacks it or has damaged it, or if its codec is missing
-     * @remarks
-     * - Each value above 256 KiB, or with more than 40,000 items, goes to the store for large values if the nodes have
-     *   one. Workflows, `result` and `ask` get the value itself. Each download is checked against its hash.
-     * - A value above 100 MiB is refused before any upload: a client throws `too_large`, and the result of a step
-     *   pauses its run.
-     * - The state of a loop or an object goes to the store above 3 MiB, and each change then uploads all of it.
-     * - A codec covers the same values in the store as in the cluster. Bytes take a third more space inside an object,
-     *   or with a codec. A worker holds a value up to eight times while it converts it.
-     * - A worker that cannot upload a result keeps its run and tries again, and the step counts as running. Its log and
-     *   the metric `slct_value_store_failures_total` of the nodes show the cause.
-     * - A worker that cannot download a value releases the run, and `slct run why` names the cause. A call of a client
-     *   throws after its usual retries, and has then changed nothing.
+     * @see docs/sdk/values.md#large-values
      */
     async getValue<T = Json>(shown: Json | undefined, options: CallOptions = {}): Promise<T> {
       const stored = isReference(shown) ? await store.get(shown, { codecs, options }) : shown;

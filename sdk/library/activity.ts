@@ -111,8 +111,7 @@ const endless = Number.MAX_SAFE_INTEGER;
  * const receipt = await p.call(charge, { amount: 30 });
  * ```
  * @throws SlctError `bad_id` unless the queue is made of letters, digits, `_`, `-` and `.`
- * @remarks
- * A task waits for a worker that knows its activity, and has the problem `no_version` meanwhile.
+ * @see docs/sdk/activities.md
  */
 export function activity<Input = null, Output = void, Given = Input, Returned = Output>(
   queue: string,
@@ -159,12 +158,7 @@ export function storedLimits({ timeout = Infinity, heartbeat = Infinity, retry }
   });
 }
 
-/**
- * Gives an activity its function: `worker({ activities: [implement(charge, async ({ amount }, a) => …)] })`.
- * @remarks
- * If the schema `result` would change its own output again, as from euros to cents, implement `external(activity)`.
- * Otherwise the task is paused.
- */
+/** Gives an activity its function: `worker({ activities: [implement(charge, async ({ amount }, a) => …)] })`. */
 export function implement<Input, Returned>(
   activity: Activity<Input, unknown, never, Returned>,
   run: (input: Input, context: ActivityContext) => Promise<Returned | Pending> | Returned | Pending,

@@ -160,13 +160,7 @@ function shown<T>(state: string, { vars }: LoopContext, event: Promise<T>): Prom
  *   },
  * });
  * ```
- * @remarks
- * - `States` gives each state its own type of data. With one type for all states, as in
- *   `machine<null, { knocks: number }, string>`, the compiler does not check the names, and a wrong one fails the run
- *   with `no_state`.
- * - If `act` has a `select` and one of its cases fires first, the step is aborted and its result is dropped.
- * - `cancelled` is the transition from any state after a cancellation. In a state without `select`, a step that ignores
- *   its `signal` completes first, and `done` is called. If that ends the machine, `cancelled` is not called.
+ * @see docs/sdk/objects.md#state-machines
  */
 export function machine<Input, All extends Goto = never, Output = never>(
   name: string,

@@ -91,16 +91,7 @@ interface Delivered extends Partial<StoredInput> {
  * await client.start(counter.of("alice").add, 5, { id: "request-17" });
  * ```
  * @throws SlctError `bad_id` unless the name is made of letters, digits, `_`, `-` and `.`
- * @remarks
- * - A message with `startAt` is sent at that time.
- * - If a handler throws, `o.vars` is not rolled back. A message that makes the state too large fails with `too_large`.
- * - `cancel()` on the handle of a message withdraws it while it waits. A handler that has started continues, and only
- *   the caller gets `cancelled`.
- * - Two handlers that call each other's object at the same moment get the problem `stuck`.
- * - A message for a new handler waits for a worker that has it. Until then, it and the later messages to that key have
- *   the problem `stuck`.
- * - If you cancel the object, the current message fails with `cancelled`, and later ones fail with `ended`. After you
- *   delete the object, or its retention time ends, the next message creates a new one.
+ * @see docs/sdk/objects.md#keyed-objects
  */
 export function object<State, H extends { readonly [name: string]: ObjectHandler<State> }>(
   name: string,

@@ -31,9 +31,7 @@ export interface ServiceDefinition<H> {
  * await p.call(mail.handlers.welcome, "a@example.org");
  * ```
  * @throws SlctError `bad_id` unless the names are made of letters, digits, `_`, `-` and `.`
- * @remarks
- * Give a worker the field `workflows` of the service. A workflow calls a handler with
- * `p.call(mail.handlers.welcome, input)`.
+ * @see docs/sdk/objects.md#the-http-gateway
  */
 export function service<H extends { readonly [name: string]: ServiceHandler }>(
   name: string,

@@ -55,22 +55,7 @@ export interface Windows<Event> extends Definition<null, void> {
   /**
    * Stores an event for the window of `key`. It waits for no worker.
    * @throws SlctError `too_many` if 10,000 events of this key wait for a worker; `too_large`
-   * @remarks
-   * - A workflow calls it in a step, with the `idempotencyKey` as `requestId`. Calls with the same `requestId` within
-   *   24 hours store one event.
-   * - Over HTTP, send `POST /run/edits%2FKEY/tell` with
-   *   `{"Inbox": "event", "Data": …, "Start": {}, "IfEnded": "restart"}`.
-   * - Events are not checked when they are sent. If the schema of the workflow refuses one, the run of its window
-   *   fails. If that run cannot start at all, a failed run `edits/KEY/…` has the reason and the events.
-   * - An event must leave 4 KiB of a request free, unless the nodes have a store for large values.
-   * - The times of a window count from when a worker takes the event.
-   * - An event costs two writes and a read, and the first one of an idle key costs about ten writes.
-   * - An open window keeps the name and the version of its target. Keep that version deployed, or give the new one
-   *   `migrate`. Changed options apply from the next window on.
-   * - Each key in use has a run such as `edits/doc-17`, which starts the runs `index/doc-17/…`. It ignores a
-   *   cancellation, so terminate it to drop its events. A sender's token needs `write edits/`, and the worker's also
-   *   needs `write index/`.
-   * - You cannot reset or fork the run of a key, because that could repeat or lose events. Repair the runs that it starts.
+   * @see docs/sdk/limits.md#debounce-and-batches
    */
   add(client: Pick<WorkflowCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
 }

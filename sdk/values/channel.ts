@@ -62,11 +62,7 @@ const control = /[\u0000-\u001f\u007f-\u009f]/;
 /**
  * Names a channel and its type. With a schema, sends and receives check their values. This does not call the service.
  * @throws SlctError `bad_id` unless the name has 1–256 bytes of UTF-8 and no control characters
- * @remarks
- * The sender gives the input of the schema, and the receiver gets its output. A run stores that output. Only if it has
- * a class without a form, or is above 256 KiB, does a replay apply the schema again. For a receive, an asynchronous schema executes as a
- * step named `schema`, and has 20 seconds. `p.send` and `p.run(id).tell` refuse such a schema, so give them only the
- * name of the channel.
+ * @see docs/sdk/values.md#schemas
  */
 export function channel<T = Json, End = Json | undefined>(name: string): Channel<T, T, End>;
 export function channel<S extends StandardSchema>(name: string, schema: S): Channel<SchemaInput<S>, SchemaOutput<S>>;

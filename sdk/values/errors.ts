@@ -91,19 +91,6 @@ export interface FailureOptions {
 /**
  * An error that a retry would not change. A step that throws it is not retried, and a run that throws it fails. Give it
  * your own code: `new Failure("card declined", { code: "declined", details })`.
- * @remarks
- * A caller that awaits a failed run gets its `Failure`, with `code`, `message`, `details` and `cause`. `maybeDone` is
- * true if a failed step may have had its effect. It is absent only after a `Failure` in the first attempt.
- *
- * An error also keeps its class and the stack frames of your code, as `className` and `frames`:
- *
- * - A frame looks like `pay (src/bank.ts:12:11)`. Frames of the SDK and of Node.js are left out. So are those of
- *   libraries, except for the library that has thrown the error.
- * - The worker uses your source maps without a flag. They can be inline, or files of at most 32 MiB.
- * - An error keeps 4 causes, 8 frames for each, and about 1,024 characters of frames in all. Earlier attempts keep no
- *   frames.
- * - Anyone who may read the run sees the frames. Callers of the HTTP gateway, endpoints of flows, models and chat pages
- *   do not.
  */
 export class Failure extends Error {
   override readonly name = "Failure";

@@ -12,27 +12,15 @@ import type { RuntimeOptions } from "./runtime.js";
 
 /** Options of a worker. */
 export interface WorkerOptions extends RuntimeOptions, Connection {
-  /**
-   * The most runs that execute at the same time. Waiting runs do not count. Default 100.
-   * @remarks
-   * Lower it if steps use a lot of memory, or share a small connection pool. Workflows and queues take turns when there
-   * are more tasks than slots.
-   *
-   * A run that waits for its final commit uses no slot, but it keeps its slot during a checkpoint between two steps. A
-   * worker holds at most four times as many runs as it has slots.
-   */
+  /** The most runs that execute at the same time. Waiting runs do not count. Default 100. */
   readonly concurrency?: number;
   /**
    * How long other workers wait before they take over the runs of a silent worker. With this option, the worker sends
    * no heartbeats. Default: 30 s, which heartbeats shorten to a few seconds after a crash.
    * @remarks
-   * - Without this option, a second thread sends the heartbeats. It connects directly to the nodes: it uses
-   *   `NODE_EXTRA_CA_CERTS`, but no dispatcher of undici. A worker also sends none if its `client` has your own
-   *   `fetch`, or if the runtime lacks `node:worker_threads`.
-   * - A worker that blocks its event loop, or whose nodes are down, loses its runs after 30 s. It loses a run after 4 s
-   *   if it has just received it, and its steps were quick before.
-   * - If a node fails while it delivers runs, they are about 4 s late. With this option, they can be late by the
-   *   whole lease.
+   * A second thread sends the heartbeats directly to the nodes, without a dispatcher of undici. A worker sends none if
+   * its `client` has your own `fetch`, or if the runtime lacks `node:worker_threads`. A worker that blocks its event
+   * loop can lose a run that it has just received after 4 s.
    */
   readonly lease?: Duration;
   /**
@@ -45,18 +33,9 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
    * another case of its select. Default 1 s.
    */
   readonly newsAfter?: Duration;
-  /**
-   * The signals of the operating system that stop the worker. `[]` turns this off. Default: SIGTERM and SIGINT.
-   * @remarks
-   * By default, the signal is raised again when all workers have stopped, which ends the program. That does not happen
-   * if the program listens for the signal too, or names it here. A worker with the `clock` of a test has no default.
-   */
+  /** The signals of the operating system that stop the worker. `[]` turns this off. Default: SIGTERM and SIGINT. */
   readonly stopOn?: readonly string[];
-  /**
-   * How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s.
-   * @remarks
-   * If the service is unreachable, the stop takes 2 s longer.
-   */
+  /** How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s. */
   readonly grace?: Duration;
 }
 

@@ -41,12 +41,7 @@ export interface RuntimeOptions {
    * and gets other values. By default, the guard makes workflow code deterministic, or refuses it.
    */
   readonly guard?: "throw" | "off";
-  /**
-   * The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000.
-   * @remarks
-   * A run stays with its variables, also with large values. If it ends on another worker, it leaves the memory later:
-   * while this worker has work, it reads the status of runs that have waited for 1, 2, 4 … minutes.
-   */
+  /** The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000. */
   readonly cached?: number;
   /** How long code without the guard may await a promise that is not from `p`, in ms. Then the run is paused. Default 2,000. */
   readonly foreignMs?: number;
@@ -54,34 +49,14 @@ export interface RuntimeOptions {
    * Gets a line for each failure, and the lines of `p.log`. Default: `console`.
    * @remarks
    * The logger can be `console`, pino, winston, bunyan, or any object with `debug`, `info`, `warn` and `error`. pino
-   * and bunyan get `(fields, text)`, `console` gets one string, and all others get `(text, fields)`. The fields are:
+   * and bunyan get `(fields, text)`, `console` gets one string, and all others get `(text, fields)`.
    *
-   * - `runId` is the ID of the run, and `{ workflow, version }` name its workflow.
-   * - `step` and `attempt` are there if the line is about a step.
-   * - `code` is the code of the error. `stack` has its frames, if one of them is in your code.
-   * - `err` is the error itself, for an error tracker. It is not enumerable, because the error of an HTTP client holds
-   *   its request with the secrets.
+   * The fields are `runId`, `{ workflow, version }`, `step`, `attempt`, `code` and `stack`. `err` is the error itself,
+   * which is not enumerable, because the error of an HTTP client holds its secrets.
    *
-   * The worker writes these lines:
-   *
-   * - `run order/17 (version 1), step charge, attempt 2 failed and will be tried again: …` (warn) means that the step
-   *   is in backoff.
-   * - `…, step charge, attempt 10 failed: …` (warn) means that the workflow has caught the error.
-   * - `… failed: …` and `… failed in step charge, attempt 10: …` (warn) mean that the run has ended.
-   * - `… is paused: …` (error) asks you to correct the code, and to resume the run.
-   * - `a compensation of run … has failed: …` (error) means that the run has the problem `owed`.
-   * - `… is given back: …` (warn) means that the worker has released the run, after an error or because it stops.
-   * - `… was lost: …` (warn) means that the lease has expired.
-   * - `… was terminated: its steps are aborted` (info) means that the run was terminated during a step.
-   * - `a call is refused: …` (warn) means that `serve` has got a callback with a wrong signature or body.
-   * - `a wait is refused, so the worker asks without waiting: …` (warn) probably means that the token has too few
-   *   `waits`. Each event can then be a second late.
-   * - `no work comes from the service: …` (error) means that the worker reaches no node. It checks that every 5 s, and
-   *   the line repeats once a minute.
-   * - `the service gives work again` (info) means that the outage is over.
-   *
-   * The worker writes at most 10 different lines a minute for each kind of failure, and then a summary. A cancellation
-   * is not logged.
+   * A paused run, a failed compensation and an outage have the level `error`. Failed attempts, and runs that have
+   * failed, are released or are lost, have `warn`. A cancellation is not logged. For each kind of failure, the worker
+   * writes at most 10 different lines a minute, and then a summary.
    */
   readonly logger?: Logger;
   /**
@@ -91,9 +66,6 @@ export interface RuntimeOptions {
   readonly warn?: (message: string) => void;
   /**
    * Gets the metrics of the worker: a `Registry` of prom-client, or any object with `registerMetric`. Default: none.
-   * @remarks
-   * Workers with the same registry are counted together. Each metric has at most 1,000 combinations of labels, and
-   * counts further ones as `other`. Without prom-client, call `await metric.get()` when you need the numbers.
    */
   readonly metrics?: MetricsRegister;
   /** The source of time and timers, for tests. Default: `systemClock`. */

@@ -23,18 +23,7 @@ export interface Worker {
  * Starts a worker, which polls for runs and executes them until it is stopped.
  * @throws TypeError without endpoints or a client; SlctError `bad_request` if a workflow is given twice in the same
  *   version; Error if an activity is given twice
- * @remarks
- * - After a transient error, such as a lost connection or a codec whose key service is down, the worker releases the
- *   run with a backoff from 50 ms to 1 min. The run has the problem `given_back`, and continues by itself.
- * - A commit that gets 413 from a node or a proxy pauses its run at once, with the problem `too_large`. An activity or
- *   a message to an object fails instead. The worker warns of commits from 512 KiB on.
- * - After any other failure of a commit, the worker keeps the results of its steps, and tries again at least every 2 s.
- * - If a proxy or a 403 refuses a commit without such results for five minutes, the run pauses with the problem
- *   `refused`. A 429 or a 503 never pauses a run.
- * - A run is paused if its workers crash 10 times in a row (`--attempts-max`). From the third crash on, a worker
- *   executes fewer such runs together, so that only the run that causes the crashes is paused.
- * - A worker executes a workflow only for IDs that begin with its name, such as `order/17`, because tokens have rights
- *   by ID. It pauses any other state that names the workflow.
+ * @see docs/sdk/workers.md
  */
 export function worker(options: WorkerOptions): Worker {
   const { hasWorkerHeartbeat, stopOn, ...settings } = settingsOf(options);

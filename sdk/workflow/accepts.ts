@@ -37,11 +37,7 @@ export interface Accepts<Given> extends Accepting {
  * ```ts
  * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
  * ```
- * @remarks
- * - The output of the schema is stored before the first step, so a replay does not apply the schema again.
- * - An asynchronous schema has 20 seconds. If it throws or takes longer, the run is paused.
- * - If the schema would change its own output again, as from euros to cents, code must start `external(workflow)`.
- *   Otherwise the run fails with `invalid_value`.
+ * @see docs/sdk/values.md#schemas
  */
 export function accepts<Context, Input, Output, Given = Input>(
   schema: StandardSchema<Given, Input>,

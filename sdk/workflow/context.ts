@@ -92,11 +92,7 @@ export interface OtherRun<Output, D extends Shape> {
   /**
    * Stores a signal for the run.
    * @throws SlctError `ended`
-   * @remarks
-   * The signal does not fail if its run is missing. It waits for the retention time, counted from the last signal for
-   * that ID. A run that starts in this time gets it, and otherwise it is deleted. Meanwhile `slct findings` lists it as
-   * `undelivered`, with its owner `ID/~signals`. The node logs a warning when the first signal waits, and when it
-   * deletes the signals.
+   * @see docs/sdk/waiting.md#signals
    */
   tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
   tell<T>(name: Channel<T, unknown>, value: T): Promise<void>;
@@ -105,23 +101,17 @@ export interface OtherRun<Output, D extends Shape> {
    * @param options `wait` is the time for the run to take the request, default 10 s. The reply may take longer
    * @throws Failure if its code refuses, or `gone`; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
    * @remarks
-   * - A run that does not exist gives `not_ready`. If the reply does not come, the caller gets the problem `stuck`.
-   * - This call does not wake a run of an older version, so choose a `wait` that outlasts a deployment.
-   * - The caller gets the reply even if the other run has been deleted or restarted since. If that happened without a
-   *   reply, the caller gets the `Failure` `gone`.
-   * - If `gone` or a refusal fails the caller, its retry sends a new request.
+   * - A run that does not exist gives `not_ready`. This call does not wake a run of an older version, so choose a
+   *   `wait` that outlasts a deployment.
+   * - If the other run is deleted without a reply, the caller gets `gone`. After `gone` or a refusal, a retry of the
+   *   caller sends a new request.
    */
   ask<K extends keyof D["requests"] & string>(
     name: K,
     value: SchemaInput<D["requests"][K]["input"]>,
     options?: { readonly wait?: Duration },
   ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
-  /**
-   * Waits for the result of the run.
-   * @remarks
-   * For a child of this run, the first call gives the result of that child. Otherwise it gives the result of the run
-   * that has the ID now, or gets it next.
-   */
+  /** Waits for the result of this run's child with that ID, or else of the run that has the ID now or gets it next. */
   result(): Awaiting<Output>;
   /**
    * Cancels the run.
@@ -169,11 +159,7 @@ export interface SpawnOptions extends RunOptions {
 export interface RetryPolicy {
   /**
    * The most attempts, including the first one. It may be `Infinity`. After the last one, the step fails. By default,
-   * the step is retried for about an hour, and then pauses its run.
-   * @remarks
-   * - The default is the number of attempts whose backoffs add up to an hour: at least 10, and at most 36,000.
-   * - An attempt does not count if it has called {@link StepContext.retryAfter}, or is lost with its worker.
-   * - With 1, every attempt counts. A lost one fails the step with `worker_died`, which can cost one more write.
+   * the step is retried for about an hour, with 10 to 36,000 attempts, and then pauses its run.
    */
   readonly attempts?: number;
   /** The backoff after the first attempt. Jitter shortens each backoff by up to 20 %. Default 1 s. */
@@ -190,11 +176,6 @@ export interface RetryPolicy {
   /**
    * What follows the last attempt: the step `fail`s, or its run gets a `pause`. A resume gives the step all its
    * attempts again. Default: `fail` with `attempts` and in a compensation, and otherwise `pause`.
-   * @remarks
-   * With `pause`, the other running steps come to their end, and the run is paused with the problem `out_of_attempts`.
-   * For an activity, the task is paused. A retry with `now` works like a resume, and you can also settle the step. A
-   * cancellation or the timeout of the run ends the step, unless it is a compensation. A `Failure` and the errors of
-   * `never` still fail the step.
    */
   readonly exhausted?: "fail" | "pause";
 }
@@ -239,10 +220,7 @@ export interface MapOptions {
 
 /** The argument of the function of a step. */
 export interface StepContext {
-  /**
-   * A key that is the same for every attempt of this step, and different for all other steps. Pass it on, so that the
-   * other side can recognize a repeated request.
-   */
+  /** A key that is the same for every attempt of this step, and different for all other steps. */
   readonly idempotencyKey: string;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
@@ -267,18 +245,13 @@ export interface StepContext {
    * Like {@link retryAfter}. It also lets no other run pass the limits of this run, and those of the takes around this
    * step, for that time, which is at most a day.
    * @param limit the name of the only limit to hold
-   * @remarks
-   * The hold affects only the keys of this run, and runs that have already passed still start.
    */
   holdQueue(pause: Duration, limit?: string): void;
   /**
    * Appends a value to a stream of the run, for `client.subscribe`. It resolves when the value is stored, or when the
    * worker has lost the run. Values that you do not await are collected for 50 ms.
    * @throws SlctError `too_large` if too many values wait to be stored
-   * @remarks
-   * With `buffered`, the call waits while 1,000 values or 65,536 characters wait to be stored. Any call throws
-   * `too_large` if 10,000 values or 524,288 characters would wait. An activity publishes under the ID of its task,
-   * which is `p.spawn(activity, input).id`.
+   * @see docs/sdk/streams.md#publish
    */
   readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T, options?: PublishOptions) => Promise<void>;
   /** The headers of the run. */
@@ -355,19 +328,7 @@ export interface LoopContext extends RunContext {
 export interface RunContext {
   /**
    * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
-   * @remarks
-   * - A case that is `false`, `null` or `undefined` is left out. A list of cases adds `index` to the result, which is
-   *   the position in the list as you wrote it. If all cases are left out, the select throws a `TypeError`.
-   * - A send on a closed channel throws `closed`. A timer and `otherwise()` give their time as `at`.
-   * - The earlier event also wins between a timer and a branch that is a case. After an outage, a branch first gets the
-   *   signals that came before the timer of another branch. But a timer does not wait for a step.
-   * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
-   *   If the run fails later, a branch that has lost gets the result of its last step, so that it can call `p.defer`.
-   * - `Promise.race` and `Promise.any` take only operations of `p`, and pause the run for a function. They withdraw a
-   *   receive or a send that loses. All other losers continue. If a timer or a value has won, they are stopped at the end of
-   *   their scope, iteration or run. Otherwise that waits for their steps and calls.
-   * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one pauses
-   *   it with `too_large`.
+   * @see docs/sdk/waiting.md#select
    */
   select<C extends ComputedCases>(
     cases: C,
@@ -382,25 +343,12 @@ export interface RunContext {
   /**
    * Receives a value. A select also gives its sender as `from`.
    * @throws SlctError when awaited: `closed` if the channel is closed and empty, `invalid_value`
-   * @remarks
-   * `from` is null if a client has sent the value, and at a private channel of this run. An ID has its namespace only if
-   * that is not the namespace of this run.
    */
   recv<T = Json, End = Json | undefined>(chan: ChannelLike<never, T, End>, options?: CaseOptions): Receiving<T, End>;
   /**
    * Sends a value.
    * @throws SlctError when awaited: `closed`, `invalid_value`
-   * @remarks
-   * With `receipt: true`, the result has `receiver`, which you can await or select like a promise.
-   *
-   * - It resolves when the receiver's code has got the value, and that is stored. Until then the value can return to its
-   *   channel and go to another receiver. It does not say that any work on the value has succeeded.
-   * - It rejects with the `Failure` `unread` if the receiver ends or is deleted with the value before that. If that
-   *   error fails the run, its retry sends the value again.
-   * - Await it with the `p` of the send, so in a loop within the same iteration.
-   * - A send that has begun without the option has no receipt, and the wait for it pauses the run. So new code needs
-   *   `p.since` before the send.
-   * - A fork cannot begin between a send and its receipt.
+   * @see docs/sdk/waiting.md#senders-and-receipts
    */
   send<T = Json>(
     chan: ChannelLike<T, unknown>,
@@ -410,22 +358,7 @@ export interface RunContext {
   send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: SendOptions): Sending;
   /**
    * Receives the next signal with this name, even if it came long before.
-   * @remarks
-   * A sender without the schema, such as a webhook, can store a signal that does not fit it. The run then refuses the
-   * signal, drops its value, and waits for the next one. The timeline shows it as `refused`, and the worker logs a
-   * warning. A timer of the same select keeps its time.
-   *
-   * - If the workflow declares the signal, your code never sees the wrong value.
-   * - With `channel(name, schema)`, `p.inbox` and `p.recv` first throw `invalid_value`. The run refuses the value if
-   *   your code does not catch that. Either handle this error, or let it pass at once. If a `catch` or a `finally`
-   *   executes a step and then lets it pass, the run is paused.
-   * - At a plain channel, a machine or a service is paused and keeps the value. Correct the schema or catch the error, and
-   *   resume the run. The verdict of an asynchronous schema is stored, so there you must catch the error, or make the
-   *   schema synchronous.
-   * - With an asynchronous schema, the steps, the branches and the `p.idle` of the same select begin again.
-   * - In a handler of an object, an invalid value fails only that message.
-   * - A signal that the codec cannot decode is not refused. The run has the problem `given_back` until a worker has the
-   *   key.
+   * @see docs/sdk/waiting.md#signals
    */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
   /**
@@ -435,36 +368,18 @@ export interface RunContext {
    * ```ts
    * const permit = await p.take("db", { limit: "tokens", weight: 800 });
    * ```
-   * @remarks
-   * - Name a limit as a string, or as `{ limit, key, weight }`. Each key has its own count and its own queue.
-   * - A select has at most one take, and then no `otherwise`. Another case that is ready at once wins, so use
-   *   `p.after(1)` to try a limit without waiting.
-   * - A run that is paused while it waits lets others pass. A run that fails or is cancelled frees its permits before
-   *   its compensations begin.
-   * - Free each take, even that of a rate, because a run can hold at most 1,000.
-   * - After a retry, a reset or a fork, each branch takes the permits again that it held at that point. Until then it
-   *   starts no step, child or activity, and it sends and receives nothing. Other branches continue, and so does a
-   *   child workflow that the branch had started before. To limit such a child, let it take the permit itself.
-   * - A take around a step costs two more writes.
+   * @see docs/sdk/limits.md#limit-a-part-of-a-workflow
    */
   take(...needs: readonly (string | Need)[]): Taking;
   /** Frees a permit. A rate still counts it for one period. A second call has no effect. */
   free(place: Place): void;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
   after<Text extends string>(duration: CheckedDuration<Text>): Timer;
-  /**
-   * A timer that starts at this call. Use it for one deadline across several selects.
-   * @remarks
-   * The timer starts when a worker executes this call, and not at `p.now()`. For example, a signal comes at 9:00 while
-   * no worker runs, and a worker continues the run at 11:00. Then `p.now()` shows 9:00, and `p.deadline("5m")` is at
-   * 11:05.
-   */
+  /** A timer that starts at this call. Use it for one deadline across several selects. */
   deadline<Text extends string>(duration: CheckedDuration<Text>): Timer;
   /**
    * A timer for `p.select` that starts at this call. It loses to any case that fires before the next commit of the run.
    * So a run that returns on it leaves no unread signals in the inboxes of that select.
-   * @remarks
-   * If steps follow the quiet time, select once more with `p.idle(0)` before you return.
    */
   idle<Text extends string>(duration: CheckedDuration<Text>): Running<void>;
   /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that time has passed. */
@@ -477,25 +392,7 @@ export interface RunContext {
   /**
    * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets. The
    * branch ends with its run, scope or loop iteration.
-   * @remarks
-   * If nothing awaits a branch, its `Failure` is thrown at the open waits of the code that has started it, and aborts the
-   * steps of that code. If that code has ended or is in a loop, the run fails.
-   *
-   * A branch can be stopped after it has received a signal, for example by the end of its loop iteration. The same
-   * rules hold for a value of a named channel.
-   *
-   * - The signal returns if the branch has not changed `p.vars` since, and has not begun its next step, send or take.
-   *   The next receive of the run gets it before later signals.
-   * - The signal does not return if the branch has changed `p.vars`, has begun a step, or waits for a timer, because it
-   *   may have had its effect. The finding `unread` lists the run, which shows the last 100 such signals as unread. Check
-   *   what the branch has done before you send one again. The end of the run lists such a value of a shared channel.
-   * - The signal counts as handled if the branch has finished its work and sleeps, or waits for the next such signal.
-   * - It also counts as handled if the branch waits for another signal, value or promise, has returned the signal to
-   *   other code, or finishes a step in a `catch` or `finally`, and if the whole run is cancelled. If no step had
-   *   followed it by then, the finding `unread` lists the run.
-   *
-   * A run cannot see local variables. If code outside of the branch reads one, change it only after the step, because a
-   * signal that returns is received again.
+   * @see docs/sdk/children.md#branches
    */
   go<T>(run: (p: RunContext) => PromiseLike<T>): Running<T>;
 
@@ -503,9 +400,7 @@ export interface RunContext {
    * Executes `body` with its own `p`, timeout and rule for cancellation. Its branches and calls end with it. The
    * children that it has spawned are cancelled, unless `body` returns.
    * @throws Failure `timeout` when its time is over
-   * @remarks
-   * The children that a `p.loop` inside the scope has spawned are not cancelled. A scope or a map never cancels a child
-   * that another run has started with the same `id`.
+   * @see docs/sdk/children.md#scopes-typescript
    */
   scope<T>(body: (p: RunContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
 
@@ -517,15 +412,7 @@ export interface RunContext {
    * ```
    * @throws the first Failure of an item, after the other running items have stopped; RangeError for a wrong
    *   concurrency
-   * @remarks
-   * - `each` also gets the index of the item. You can change `concurrency` while a map is open. New code that changes
-   *   the items needs `p.since`.
-   * - After the first `Failure`, running steps are aborted and called runs are cancelled. The map throws when those
-   *   steps have ended.
-   * - A map that loses a select is stopped. To reply to requests while a map is open, wait for them in a branch.
-   * - The timeline shows a map as one record, such as `1,200 of 5,000 done, 100 running`, with the failed and retrying
-   *   steps below it. `slct run show --full` shows all items.
-   * - A worker that takes over the run reads about 100 bytes and the result of each finished step.
+   * @see docs/sdk/children.md#many-items
    */
   map<T, R>(
     items: Iterable<T>,
@@ -535,14 +422,8 @@ export interface RunContext {
 
   /**
    * Executes a function with side effects, and stores its result. The function executes at least once, and only after
-   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}. The
-   * result keeps its type, except that an instance of a class without a form comes back as its fields or its `toJSON`.
-   * @remarks
-   * - A step may return what cannot be stored, as `() => fetch(url)` does. The run is paused if the code uses that part.
-   * - If a result is too large to be stored, the run is paused, and repeats the step when you resume it.
-   * - A write has only the new results. An input above 4 KiB is written once, and a large loop state only where it has
-   *   changed. So the thousandth step costs as much as the first. Only activities write the input
-   *   each time.
+   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}.
+   * @see docs/sdk/guide.md#steps
    */
   step<T>(
     name: NameIfKnown<T>,
@@ -554,33 +435,13 @@ export interface RunContext {
 
   /**
    * Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run.
-   * @remarks
-   * The service keeps the result of a child until its parent ends, even if the child existed before this call. If a
-   * loop iteration has started the child, the result stays for the retention time after that iteration. To keep it
-   * longer, put the ID of the child into the loop state.
-   *
-   * `result` and `p.call` give the result of the run that this run has started last with this ID. If a new run takes
-   * that ID before the parent awaits the result, the parent gets the `Failure` `gone`. A retry or a reset of the child
-   * does not count as a new run.
-   *
-   * A run can start thousands of calls, spawns or steps at once. The worker stores them in several commits, and each
-   * child starts once even if the worker crashes in between.
-   *
-   * - All steps begin at once on one worker. To protect another system, use `p.map`, or an activity with a limit.
-   * - A run with 1,024 or more open waits watches only its 256 oldest calls at a time. All children execute, but if
-   *   call 5,000 fails first, `Promise.all` rejects late.
-   * - Other waits, such as sleeps, receives and signals to other runs, have a maximum of 1,023. For 5,000 timers, start
-   *   a child for each.
-   * - A handler of an object stores up to 500 children in one commit. If that commit is too large, the message fails.
+   * @see docs/sdk/children.md#children
    */
   spawn<Output, Input = never>(workflow: DefinitionRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
   spawn<Input, Output>(workflow: DefinitionRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
   /**
    * Starts a child workflow or an activity, and waits for its result.
-   * @remarks
-   * A cancellation or a timeout of this run cancels the child, unless a scope with `cancel: "ignore"` has called it. If
-   * the code does not await the child at that moment, that happens before the compensations. The run does not wait for
-   * the end of the child. Use `p.spawn` for a child that must continue.
+   * @see docs/sdk/children.md#children
    */
   call<Output, Input = never>(
     workflow: DefinitionRef<Input, Output>,
@@ -602,11 +463,7 @@ export interface RunContext {
 
   /**
    * Makes a promise. Anyone who knows its ID can settle it: with {@link resolve}, `client.resolve`, or curl.
-   * @remarks
-   * A program that may reach the cluster can settle the promise by closing the channel with its ID. It sends
-   * `POST /channel/{id}/close` with `{"Value": {"value": "granted"}}`, or with
-   * `{"Value": {"error": {"message": "no", "code": "refused"}}}` to reject it. The first request counts, and a second
-   * one gets 409 `closed`.
+   * @see docs/sdk/waiting.md#promises
    */
   promise<T = Json>(): Awaiting<T>;
   /** Resolves a promise, given its ID. @throws SlctError `closed` if it is settled already */
@@ -632,50 +489,29 @@ export interface RunContext {
 
   /**
    * Marks a change that came with `version`. It is false only for a run of an earlier version that had already passed
-   * this point when `migrate` moved it. `slct run check` tells when you can delete the call.
+   * this point when `migrate` moved it.
    * ```ts
    * if (p.since(2)) await p.step("screen", screen);
    * ```
    * @param version the version of the workflow, or a lower one. A higher one pauses the run
-   * @remarks
-   * - A call inside a step pauses the run.
-   * - In a loop, use the `p` of the iteration. With the outer `p`, an old run keeps the old branch in all iterations.
-   * - A retry keeps the old branch. A reset, a fork or a retry with `from` takes the new branch if it goes back before
-   *   this call.
-   * - Versions of the same form have an order: `2` < `10`, and `1.9` < `1.10`. Other strings have none.
+   * @see docs/sdk/changing-code.md#mark-a-change
    */
   since(version: number | string): boolean;
 
   /**
    * The variables: a small JSON object that clients and the console can read. It is stored with each commit.
    * @remarks
-   * - An invalid value pauses the run at its next wait, or fails the message of an object.
-   * - Change the variables only in the code of the workflow. A step that changes one pauses the run until you correct it.
-   * - Once a loop and parallel code have changed the same variable, a repair of the run needs `force`.
-   * - A replay has what a loop has changed. A branch next to the loop also sees the values in between, as long as they
-   *   differ by at most 2 KiB from those of its last turn. Let the loop send it a larger value.
-   * - A worker warns if a replay gives a variable another value than the run had.
-   * - An object that a loop puts into the variables can be a copy in a replay, so compare such objects by ID.
+   * A branch next to a loop sees the variables that the loop changes in a replay only while they differ by at most 2
+   * KiB from those of its last turn. Let the loop send it a larger value. An object from a loop can be a copy in a
+   * replay, so compare such objects by ID.
    */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;
   /** Aborts when the run is cancelled. */
   readonly signal: web.AbortSignal;
   /**
-   * Registers a compensation, which executes if the run fails or is cancelled. Compensations execute in reverse order,
-   * after all branches have stopped. It is refused in a loop and in a handler of an object. If a compensation spawns a
-   * child, a retry of the run is refused until that child has completed.
-   * @remarks
-   * - Before the first compensation, the `signal` of each running step aborts, and the compensations wait for its end.
-   * - The last compensation waits for the steps, activities and signals that a compensation has begun and not awaited,
-   *   even in a helper function. If nothing catches their error, it counts as a failed compensation. It stops branches and
-   *   the losers of a race. A function that still waits for a timer or a value pauses the run.
-   * - That wait ends after one minute. The `signal` of such a step then aborts, and work that has not succeeded counts as
-   *   a failed compensation, even if it has a `catch`. Put optional work that may never end into `p.go`.
-   * - If a compensation fails, the others still execute, and the run ends with its first error. `run.retry` finishes
-   *   the failed one.
-   * - A compensation never waits for a limit. So a retry that only finishes one needs no permit, and can execute beside
-   *   the runs that hold the permits.
+   * Registers a compensation, which executes if the run fails or is cancelled.
+   * @see docs/sdk/guide.md#compensation
    */
   defer(compensate: () => PromiseLike<unknown>): void;
   /** The identity of the run. */
@@ -688,8 +524,6 @@ export interface RunContext {
   /**
    * Writes to the `logger` of the worker, and stays silent during a replay. Only lines since the last commit can appear
    * twice, after a crash or a pause.
-   * @remarks
-   * The journal does not record these lines, so you can add and remove them while runs are open.
    */
   readonly log: Log;
 }

@@ -27,28 +27,14 @@ export interface DefinitionOptions<Input>
    * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
    * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
    * @remarks
-   * **Added cases.** A new version can add cases to a select, even if runs already wait there. Their old timers keep
-   * their times. Do not put `p.since` around such a case, because it is false for the runs that wait there. The select
-   * must keep its old cases. An added `p.after` counts from the move of the run, and its time must differ from that of
-   * an old timer by more than 5 seconds. You cannot add `p.idle`.
-   *
-   * **Other changes without `p.since`.** A worker does not notice every mismatch, especially in changed code that keeps
-   * its version. These changes fit:
-   *
-   * - If the run waits in a loop iteration that has recorded nothing else, the new code may wait for anything. An event
-   *   that the old select has received is not lost: the new code gets it when it asks for that channel. Timers continue
-   *   if their number is the same.
-   * - If the run waits elsewhere, or for a promise or a private channel of that iteration, the new code must wait for
-   *   the same cases, and may add more.
-   * - If the run is in the middle of other work, the new code must repeat the recorded operations, and any step that
-   *   may have begun.
-   *
-   * **The first step** of a run can begin before anything is stored. If its worker dies then, slct cannot tell whether
-   * the new code fits. With `true`, it relies on your calls of `p.since`. With a function, the run is paused after five
-   * minutes. Resume it only if both versions begin with the same step, because that step gets the old idempotency key.
-   *
-   * A function cannot change the journal. A worker that lacks the version of a run, and has no newer one with
-   * `migrate`, releases the run for another worker.
+   * - A new version can add cases to a select at which runs wait, except for `p.idle`. Old timers keep their times. An
+   *   added `p.after` counts from the move of the run, and must differ from an old timer by more than 5 seconds.
+   * - If a run waits in a loop iteration that has recorded nothing else, the new code may wait for anything, unless the
+   *   run waits for a promise or a private channel of that iteration. The run keeps an event that the old select has
+   *   received.
+   * - The first step of a run can begin before anything is stored. If its worker dies then and `migrate` is a function,
+   *   the run is paused after five minutes. Resume it only if both versions begin with the same step, because that step
+   *   gets the old idempotency key.
    */
   readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
   /**
@@ -61,11 +47,7 @@ export interface DefinitionOptions<Input>
   /**
    * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Give
    * false for plain senders, such as webhooks. Default: true if the worker has a codec that encrypts.
-   * @remarks
-   * The rule also covers the errors of promises, and the schedules and batches of this workflow. The sender gets
-   * `bad_request` with the `reason` `codec_required`, and nothing is stored. If the sender is a workflow, its run is
-   * paused. Only a large value that comes by HTTP, or with a token that may only start, is uploaded before the refusal.
-   * It stays in the store until the next sweep.
+   * @see docs/sdk/values.md#refuse-plain-values
    */
   readonly requireCodec?: boolean | undefined;
 }

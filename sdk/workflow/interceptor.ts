@@ -32,11 +32,9 @@ export interface StepCall extends Intercepted, Omit<StepContext, "headers"> {}
  */
 export interface Interceptor extends ClientInterceptor {
   /**
-   * Wraps the code of a workflow. The hook is workflow code itself: it executes in every replay, and may await only
-   * `next` and what `p` gives.
-   * @remarks
-   * It gets `id`, `name`, `input`, `headers`, `p` and `isReplay`, and also wraps the handlers of objects. Its code
-   * after `await next()` executes only on the worker that finishes the run.
+   * Wraps the code of a workflow or of an object's handler. It gets `id`, `name`, `input`, `headers`, `p` and
+   * `isReplay`. The hook is workflow code itself: it executes in every replay, and may await only `next` and what `p`
+   * gives.
    */
   readonly workflow?: Hook<WorkflowCall>;
   /** Wraps each attempt of a step. It gets `id`, `name`, `headers`, and all that the step gets. */

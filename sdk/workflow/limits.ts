@@ -15,34 +15,17 @@ export interface Keyed<Input, Limit> {
   /**
    * The value: a number for `concurrency`, or a string such as `100/15m` for `rate`.
    * @remarks
-   * **The queue**
-   *
-   * - A rate above 100 without weights is spread over its period.
-   * - If the starter cannot compute the key, or is a schedule, the run joins the queue when a worker first sees it.
-   * - A run passes the limits with keys first. The order of the list cannot cause a deadlock.
-   * - A run keeps its permit while it waits. So a child whose callers fill its concurrency limit gets the problem
-   *   `stuck`.
-   * - A permit belongs to a run once a worker has begun that run. Until then the run yields it to a run with a higher
-   *   priority, and keeps its turn. At a shared limit, it also yields after 5 s to the runs of other workflows or
-   *   queues whose workers are there.
-   * - If a worker is full or lacks the version of the run, the next worker gets it. If workers refuse it for a minute,
-   *   the runs behind it pass.
-   *
-   * **Deployments**
-   *
-   * - The value of the highest version counts. Among equal versions, and for activities, a new value counts at once.
-   * - A value that the limit has had before, or its removal, counts when the workers with the current value are gone. A
-   *   worker with the option `lease` needs a `name` of its own for that.
-   * - A limit that the new code lacks is lifted. A limit with a `name` stays, so set it to `Infinity` until no run
-   *   waits.
-   * - A new key or name makes another limit, which counts from 0. Runs of lower versions keep the old one.
-   * - Give names to two limits of the same sort. Otherwise their positions in the list identify them, as in `report#2`.
-   *
-   * **Cost**
-   *
-   * A concurrency limit costs no further write, and a rate costs one, however long the queue is. A run that has yielded
-   * its permit, or replaces another run, costs one more. Limits are stored as states with the prefix `slct.limit/`,
-   * which count for the quota `states=` of the worker's token. Do not delete them.
+   * - A rate above 100 without weights is spread over its period. A run passes the limits with keys first, so their
+   *   order cannot cause a deadlock.
+   * - Until a worker has begun a run, the run yields its permit to one with a higher priority. If workers refuse it for
+   *   a minute, or for 5 s at a shared limit, other runs pass.
+   * - A limit that new code lacks is lifted, unless it has a `name`. Set that one to `Infinity` until no run waits. A
+   *   removal, or a return to an earlier value, counts when the workers with the current value are gone. A worker with
+   *   the option `lease` needs its own `name` for that.
+   * - A new key or name makes another limit, which counts from 0. Give names to two limits of the same sort, or their
+   *   positions identify them, as in `report#2`.
+   * - Limits are states with the prefix `slct.limit/`, which count for the quota `states=` of the worker's token. Do
+   *   not delete them.
    */
   readonly limit: Limit;
   /**
@@ -70,13 +53,9 @@ export interface Keyed<Input, Limit> {
   /**
    * At a full limit, a new run waits (default), is cancelled (`drop`), or cancels the oldest run (`replace`).
    * @remarks
-   * - `drop` cancels the new run before its code begins. A rate then counts its whole period, so `1000/1d` accepts
-   *   1,000 runs even within a minute.
-   * - `replace` starts the new run when the oldest one has ended. It works for `concurrency` without a weight. A run
-   *   with `startAt` counts from that time.
-   * - Only the definition of a worker cancels a run, and not a starter's copy of it. The caller of that run gets the
-   *   `Failure` `cancelled`.
-   * - A retried, reset or forked run waits instead, and so does every run while the limit is 0.
+   * With `drop`, a rate counts its whole period, so `1000/1d` accepts 1,000 runs even within a minute. `replace` works
+   * for `concurrency` without a weight, and starts the new run when the oldest has ended. A repaired run waits instead,
+   * and so does every run while the limit is 0.
    */
   readonly full?: "wait" | "drop" | "replace";
   /** For the rate of an activity: with false, only the first attempt of a task counts. Default true. */

@@ -76,10 +76,9 @@ export interface WorkflowOptions<Input, S extends Signals, R extends Requests, V
    * The schemas `input` and `output` for each request that `run.ask` sends and `p.request` receives.
    * @remarks
    * - The name of a request has at most 48 bytes and no slash.
-   * - The schemas must be synchronous, and a reply that fails its schema pauses the run. A replay applies today's
-   *   schema to old requests, so check the open runs before you make it stricter.
-   * - You can add a request to the select at which a run sleeps, because a request wakes a run that has yet to move to
-   *   new code. Remove one only after its callers have stopped, or a run may take it and never reply.
+   * - The schemas must be synchronous. A replay applies today's schema to old requests, so check the open runs before
+   *   you make it stricter.
+   * - Remove a request only after its callers have stopped, or a run may take it and never reply.
    * - For a helper function, keep `signals`, `requests` and `vars` in a constant `contract`, and take `p` as a
    *   `ContextOf<typeof contract>`.
    */
@@ -88,13 +87,7 @@ export interface WorkflowOptions<Input, S extends Signals, R extends Requests, V
   readonly vars?: StandardSchema<unknown, Vars>;
   /**
    * Variables that are also labels, so that lists find the run by their values.
-   * @remarks
-   * - Such a label costs no write, and needs no new version. It stays after the end of the run.
-   * - A label has one value, so a run is found only by the latest one. If the variable is unset, the label is removed.
-   * - The label is stored with the next write of the run, which follows a step or a wait. To find the run earlier, also
-   *   give the label to its start.
-   * - The value must be a string of one line, with at most 256 bytes. The worker skips any other value with a warning,
-   *   and also a label beyond the first 15.
+   * @see docs/sdk/debugging.md#find-runs
    */
   readonly labels?: readonly NoInfer<LabelNames<Vars>>[];
 }
@@ -112,13 +105,7 @@ export interface Workflow<Input, Output, D extends Shape = Shape>
  * });
  * ```
  * @throws SlctError `bad_id` for an invalid name of the workflow, a request or a label; `bad_request` for a wrong option; TypeError for a missing schema
- * @remarks
- * An error of workflow code does not end its worker. If a promise rejects before the code awaits it, the code gets the
- * error when it does. A `Failure` that nothing awaits is the error of its run, scope, item or iteration, and a bug pauses
- * the run at once.
- *
- * `p.spawn`, `p.close`, `p.make` and `p.resolve` take effect once, with the next commit. If the service refuses one of
- * them, it throws at its line. Uncaught, `closed` fails the run, and a wrong call such as `exists` pauses it.
+ * @see docs/sdk/guide.md
  */
 export function workflow<
   Input = null,

@@ -56,29 +56,18 @@ export interface Embedded {
  * worker({ workflows: [order], client });
  * ```
  * @remarks
- * The node listens on 127.0.0.1, at a free port that it keeps for later starts. It refuses options for clusters, such
- * as `host`, `members` and `tlsCert`. Callbacks are off until you give `callbackSecrets`. Large values go into
- * `large-values` in the folder, unless you give `valuesTo`. The node gets the environment of the program, without
- * `SLCT_*` variables and `NODE_OPTIONS`, except for the loaders of Yarn. It logs to `node.log`, and rotates that file at 4 MiB.
+ * The node listens on 127.0.0.1, at a free port that it keeps if it can. It refuses options for clusters. Callbacks are
+ * off until you give `callbackSecrets`. The node gets the environment of the program, without `SLCT_*` and
+ * `NODE_OPTIONS`, and rotates its `node.log` at 4 MiB. `embed` waits at most 60 seconds for it.
  *
- * - If the node is killed, calls are retried, so they only take longer. If a restart fails, the program gets a warning
- *   and tries again. `embed` waits at most 60 seconds for a node.
- * - If another process has taken the port, the node takes a free one. With the option `port`, the start fails instead.
- * - Ctrl-C reaches only the program, so its workers can finish.
- * - If a program starts with other options, key files or credentials, or from another installation or release of
- *   Node.js, the node restarts with those. If the options differ, the other programs get a warning, and restore their
- *   own node 10 seconds after that program has ended. So give all programs the same options, or none.
- * - A program without options replaces a node with other key files or from another installation only when no other
- *   program keeps it. A newer release replaces it at once, unless the node uses a bucket.
- * - If you delete the folder, the node ends, and the next `embed` begins with no data.
- *
- * The folder remembers `backupTo`, `backupKeyFile` and `valuesTo`. It also remembers a `retentionMs`, `backupKeep` or
- * `valuesKeep` that is longer than the default. With another `valuesTo`, the node copies its large values. A new folder
- * does not start next to the backup of another one. To change a key file or the credentials of a bucket, restart the
- * program that names them. A copy of a folder does not write to the backup of its original, and warns.
- *
- * All programs of a folder, including the command, must run as the same user. That user can read the token and the
- * options in `endpoint.json`. `embed` refuses the folders of `slct dev` and `slct serve`: use `createClient` for those.
+ * - Give all programs the same options, or none. Otherwise the node restarts with those of the newest program, and the
+ *   others restore theirs 10 seconds after its end.
+ * - The folder remembers `backupTo`, `backupKeyFile` and `valuesTo`, and a `retentionMs`, `backupKeep` or `valuesKeep`
+ *   above the default. With another `valuesTo`, the node copies its large values. To change a key file or the
+ *   credentials of a bucket, restart the program that names them.
+ * - A new folder does not start next to the backup of another one, and a copy of a folder does not write to the backup
+ *   of its original.
+ * - All programs of a folder must run as the same user, who can read the token in `endpoint.json`.
  * @throws SlctError `bad_request` — an option is wrong, or the folder has other data
  * @throws SlctError `unreachable` — the node cannot start; the message has its last line
  */

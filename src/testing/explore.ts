@@ -80,9 +80,6 @@ const warningsMax = 10;
  * ```
  * @param workflow the workflows of the scenario. A function makes new ones for every test execution
  * @throws Error of the scenario, with the shortest plan of faults that was found for it
- * @remarks
- * The scenario must await only the cluster. A plan also fails if a run returns without awaiting a send or a step. Leave
- * compensations out of `failSteps`, because their failure leaves the effect as it is.
  */
 export async function explore(
   workflow: Runs[number] | Runs | (() => Runs),

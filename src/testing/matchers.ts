@@ -51,9 +51,8 @@ export type GivenState = StateOut | Promise<StateOut>;
 /**
  * For `expect.extend(matchers)`: {@link RunMatchers} for states and promises of states.
  * @remarks
- * The matchers take the result of `getState`, or its promise:
- * `await expect(cluster.client.getState("order/1")).toBeBlockedOn({ recv: "paid", time: true })`. Declare their types
- * with `declare module "vitest" { interface Matchers<R, T> extends RunMatchers {} }`.
+ * The matchers take the result of `getState`, or its promise. Declare their types with `declare module "vitest" {
+ * interface Matchers<R, T> extends RunMatchers {} }`.
  */
 export const matchers = {
   async toBeBlockedOn(given: GivenState, { recv, send, time }: Blocked): Promise<Matched> {

@@ -369,15 +369,7 @@ export class TestCluster {
  * const started = await cluster.client.start(order, { pizza: "margherita" });
  * await cluster.advance("3 days");
  * ```
- * @remarks
- * - Virtual time waits for steps, requests and codecs, but not for other work of your test. So read files outside of
- *   the promise that you give to `complete`.
- * - `complete` does not let the `wait` of `run.result` expire. Use `advance` for that.
- * - A test waits between 1 and about 30 real seconds for a step that hangs. Then virtual time moves, and the step
- *   reaches its `timeout` or `heartbeat`.
- * - The cluster throws after 200 failed requests while time stands still.
- * - `kill()` of a worker acts like `kill -9`, and `stop()` like SIGTERM. Its option `guard: "off"` turns off the checks
- *   of workflow code.
+ * @see docs/sdk/testing.md
  */
 export function createTestCluster(options: TestClusterOptions = {}): TestCluster {
   return new TestCluster(options);

@@ -2,7 +2,7 @@
  * docs/reference/client.md: `createClient`, the client, the handle of a run, and the other exports of `slct/client`.
  */
 import type { Declarations, Described } from "./declarations.js";
-import { callOptionsTable, code, exportsTable, membersTable, optionsTable } from "./markdown.js";
+import { CallLists, code, exportsList, membersList, optionsList } from "./markdown.js";
 import { page, sectionsOf, without } from "./markdown.js";
 
 const module = "sdk/client.ts";
@@ -29,33 +29,26 @@ export function clientPage(declarations: Declarations): string {
   const [client, handle] = [members("Client"), members("StartedRun")];
   const [every, changes, reads] = [members("CallOptions"), members("MutationOptions"), members("ReadOptions")];
   const common = [...every, ...without(changes, every), ...without(reads, every)];
+  const lists = new CallLists(common);
   return page(
     "Client reference",
     "the docstrings of `slct/client`",
-    'A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`. Methods that send a request return a promise of the value under "gives". ' +
+    'A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`. Methods that send a request return a promise of the given type. ' +
       "Types that end in `Out` are the responses of the [HTTP API](../api/reference.md). [Error codes](errors.md) explains what the calls throw.",
     "## Options of `createClient`",
-    optionsTable(requiredFirst(members("ClientOptions"))),
+    optionsList(requiredFirst(members("ClientOptions"))),
     "The option `retry` has these fields:",
-    optionsTable(members("RetryOptions")),
+    optionsList(members("RetryOptions")),
     "## Options of most calls",
-    optionsTable(common),
-    `These calls take only the options that their section lists: ${namesWithout(client, "timeoutMs")}.`,
+    optionsList(common),
+    `These calls take only the options that are listed below them: ${namesWithout(client, "timeoutMs")}.`,
     "## The handle of a run",
     "`client.start` and `client.run` return the handle. Its methods have the types of the workflow.",
-    ...callsAndOptions("run", handle, common),
-    ...sectionsOf(client, sections).flatMap(([heading, calls]) => [
-      `## ${heading}`,
-      ...callsAndOptions("client", calls, common),
-    ]),
+    lists.of("run.", handle),
+    ...sectionsOf(client, sections).flatMap(([heading, calls]) => [`## ${heading}`, lists.of("client.", calls)]),
     "## Exports",
-    exportsTable(declarations.values(module)),
+    exportsList(declarations.values(module)),
   );
-}
-
-function callsAndOptions(owner: string, calls: readonly Described[], common: readonly Described[]): string[] {
-  const hasOptions = calls.some((call) => without(call.options(), common).length > 0);
-  return [membersTable(owner, calls), ...(hasOptions ? [callOptionsTable(calls, common)] : [])];
 }
 
 function requiredFirst(options: readonly Described[]): Described[] {

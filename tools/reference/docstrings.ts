@@ -27,7 +27,14 @@ function textOf(comment: ts.JSDoc["comment"]): string {
   return text.replace(/\bdocs\/(sdk\/[\w-]+\.md)/g, "[$&](../$1)");
 }
 
+/** A link to the page of docs/sdk/ that the tag names. Other references are for readers of the source. */
+function linkOf(tag: ts.JSDocSeeTag): string {
+  const [, page, anchor = ""] = /docs\/sdk\/([\w-]+\.md)(#[\w-]+)?/.exec(tag.getText()) ?? [];
+  return page === undefined ? "" : `See [${page}](../sdk/${page}${anchor}).`;
+}
+
 function tagText(tag: ts.JSDocTag): string {
+  if (ts.isJSDocSeeTag(tag)) return linkOf(tag);
   const text = textOf(tag.comment).replace(/\.?$/, ".");
   if (ts.isJSDocParameterTag(tag)) return `\`${tag.name.getText()}\`: ${text}`;
   // The table of errors says which class a code has.

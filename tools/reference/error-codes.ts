@@ -15,9 +15,11 @@ export interface CodeRow {
 
 const rowOf =
   (...classes: CodeRow["classes"]) =>
-  (meaning: string, advice: string, run?: string): CodeRow => ({ classes, meaning, advice, run });
+  (meaning: string, advice = none, run?: string): CodeRow => ({ classes, meaning, advice, run });
 const [error, failure, both] = [rowOf("SlctError"), rowOf("Failure"), rowOf("SlctError", "Failure")];
 
+/** The advice for a code whose meaning already says what to do. */
+const none = "";
 const fails = "fails";
 const pauses = "is paused";
 
@@ -50,11 +52,7 @@ const own = {
     "Correct the code, deploy it, and resume the run.",
     pauses,
   ),
-  unknown_process: error(
-    "The worker lacks the workflow or its version.",
-    "Deploy a worker that has it.",
-    "waits for another worker",
-  ),
+  unknown_process: error("The worker lacks the workflow or its version.", none, "waits for another worker"),
 } satisfies Record<Exclude<SlctErrorCode, ErrorCode>, CodeRow>;
 
 /** Codes of the service that the SDK also throws by itself. */
@@ -63,23 +61,15 @@ const shared = {
     "The node no longer has the events after your index, or the cluster was restored from a backup.",
     "Read the states again, and then follow the new events.",
   ),
-  bad_id: error(
-    "A name or an ID is empty, too long, or has a forbidden character.",
-    "Choose another name.",
-    "is paused",
-  ),
-  bad_request: error(
-    "An argument or an option is wrong, or a repair does not fit the run.",
-    "Correct what the message names.",
-    "is paused",
-  ),
+  bad_id: error("A name or an ID is empty, too long, or has a forbidden character.", none, "is paused"),
+  bad_request: error("An argument or an option is wrong, or a repair does not fit the run.", none, "is paused"),
   busy: error("Another program holds the run, or a cancelled child has not ended yet.", "Repeat the call later."),
   closed: error(
     "The channel is closed, the promise is settled, or the run was cancelled before.",
     "Catch it if this can happen. A select reports a closed channel as `ok: false`.",
     fails,
   ),
-  encoded: error("A codec hides the run, and the client lacks it.", "Give the client the `codec`."),
+  encoded: error("A codec hides the run, and the client lacks it."),
   ended: both(
     "The run or the object has ended, so it takes no signal, request or message.",
     "Read its result, or start a new run. If `details.Status` is `failed`, retry the run and send again.",
@@ -87,18 +77,18 @@ const shared = {
   ),
   exists: both(
     "The channel has another buffer, the run was started with another input or `request`, or a flow has a step twice.",
-    "Use the existing one, or another name.",
+    none,
     "is paused",
   ),
   forbidden: error(
     "The token lacks a right, or a proxy refuses the request.",
-    "Give the token the right.",
-    "is paused if its [commit is always refused](workflows.md#worker)",
+    none,
+    "is paused if its [commit is always refused](../sdk/workers.md#when-a-commit-is-refused)",
   ),
   invalid_value: both(
     "A value does not fit its schema. `details.Issues` has the reasons.",
-    "Correct the value.",
-    "fails for a wrong input. It [skips a wrong value that it receives](workflows.md#pinbox), and is paused for one that it sends",
+    none,
+    "fails for a wrong input. It [skips a wrong value that it receives](../sdk/values.md#schemas), and is paused for one that it sends",
   ),
   lock_error: error(
     "The worker has lost the lease of the run. The `signal` of a step aborts with it.",
@@ -129,11 +119,7 @@ const shared = {
     fails,
   ),
   overloaded: error("The node or its host has too much work, or the token is at its limits.", "Repeat the call later."),
-  refused: failure(
-    "The other run has refused a request, and has given no code of its own.",
-    "Read the message.",
-    fails,
-  ),
+  refused: failure("The other run has refused a request, and has given no code of its own.", none, fails),
   timeout: both(
     "A `Failure` says in `details.Kind` what took too long: `step`, `heartbeat`, `call`, `scope` or `run`. `details.Details` is the last heartbeat. An `SlctError` means that the outcome of a call is unknown.",
     "Raise the timeout, or retry the run. Repeat a call with the same `requestId`.",
@@ -161,7 +147,7 @@ const shared = {
 } satisfies Partial<Record<ErrorCode, CodeRow>>;
 
 const ofRuns = {
-  failed: failure("The error had no code.", "Read the message.", fails),
+  failed: failure("The error had no code.", none, fails),
   cancelled: failure(
     "The run was cancelled, by a caller or by a [full limit](workflows.md#full). `details` is the reason.",
     "Clean up, and throw it again.",
@@ -184,7 +170,7 @@ const ofRuns = {
     "Deploy the handler before its callers.",
     fails,
   ),
-  no_state: failure("A machine went to a state that does not exist.", "Correct the `goto`.", fails),
+  no_state: failure("A machine went to a state that does not exist.", none, fails),
   worker_died: failure(
     "A step with `attempts: 1` may have begun, and its result was never stored. The timeline also shows this code for any attempt that a crash has lost.",
     "Find out whether the effect has happened. Then settle the step, or retry the run.",
@@ -194,27 +180,23 @@ const ofRuns = {
     "Only in timelines: the worker has stopped, released or paused the run during an attempt.",
     "Nothing: the step executes again.",
   ),
-  reset: failure("Only in timelines: a reset has sent the run back.", "Nothing."),
+  reset: failure("Only in timelines: a reset has sent the run back."),
   unfinished_fork: failure(
     "A fork was interrupted while it copied a long journal.",
     "Repeat the fork with the same `id`.",
     "counts as failed until then",
   ),
-  bad_time: failure("`retryAt` has got an invalid time.", "Correct the step.", fails),
-  bad_promise: failure(
-    "A promise was settled with neither `{ value }` nor `{ error }`.",
-    "Correct the program that settles it.",
-    fails,
-  ),
+  bad_time: failure("`retryAt` has got an invalid time.", none, fails),
+  bad_promise: failure("A promise was settled with neither `{ value }` nor `{ error }`.", none, fails),
 };
 
 const ofAgents = {
   model: failure(
     "A model call of an agent has failed without an HTTP status. With a status, that number is the code.",
-    "See [model calls](modules.md#runagent).",
+    "See [model calls](../sdk/agents.md#model-calls-and-tool-calls).",
     fails,
   ),
-  tool_context: failure("The context of a tool does not fit its `contextSchema`.", "Correct `toolsContext`.", fails),
+  tool_context: failure("The context of a tool does not fit its `contextSchema`.", none, fails),
   tool_changed: failure(
     "A deployment has removed or changed a tool before its call ended.",
     "Nothing: the model gets the error.",
@@ -222,14 +204,10 @@ const ofAgents = {
 };
 
 const ofFlows = {
-  step_failed: failure(
-    "A step of a flow has failed. `details` is `{ Step, Error }`.",
-    "Read the error of the step.",
-    fails,
-  ),
+  step_failed: failure("A step of a flow has failed. `details` is `{ Step, Error }`.", none, fails),
   aborted: failure("The flow was aborted. `details` is the reason.", "Check `effects` in its status.", fails),
-  http_status: failure("An HTTP step of a flow was refused with `details.Status`.", "Check the endpoint.", fails),
-  bad_message: failure("A body or a header in a flow is malformed or too large.", "Correct the endpoint.", fails),
+  http_status: failure("An HTTP step of a flow was refused with `details.Status`.", none, fails),
+  bad_message: failure("A body or a header in a flow is malformed or too large.", none, fails),
   callback_blocked: failure(
     "An HTTP step of a flow has a private, local or reserved address.",
     "List its host in `allow` of `flowWorkflows`.",
@@ -240,23 +218,17 @@ const ofFlows = {
     "Use `flowWorkflows({ fetch })`.",
     fails,
   ),
-  bad_step: failure("A step of a flow is invalid, or the flow has too many.", "Correct the flow."),
-  bad_endpoint: failure("The endpoint of a step of a flow is invalid.", "Correct the flow."),
-  cycle: failure("Steps of a flow require each other.", "Correct the flow."),
-  no_step: failure("The flow has no such step, and none is registered.", "Correct the ID."),
-  no_flow: failure("No flow is saved with this name.", "Save it first."),
-  required: failure(
-    "You cannot remove this step of a flow, because the steps in `details.By` require it.",
-    "Remove those too.",
-  ),
-  begun: failure(
-    "You cannot remove or change this step of a flow, because it has begun.",
-    "Wait for its end, or abort the flow.",
-  ),
-  over: failure("The flow has ended, or is ending.", "Read its result."),
-  not_begun: failure("The flow waits for its `startAt`.", "Wait until it begins, or abort it."),
+  bad_step: failure("A step of a flow is invalid, or the flow has too many."),
+  bad_endpoint: failure("The endpoint of a step of a flow is invalid."),
+  cycle: failure("Steps of a flow require each other."),
+  no_step: failure("The flow has no such step, and none is registered."),
+  no_flow: failure("No flow is saved with this name."),
+  required: failure("You cannot remove this step of a flow, because the steps in `details.By` require it."),
+  begun: failure("You cannot remove or change this step of a flow, because it has begun."),
+  over: failure("The flow has ended, or is ending."),
+  not_begun: failure("The flow waits for its `startAt`."),
   bad_command: failure("The worker does not know this command for a flow.", "Upgrade the worker."),
-  no_status: failure("Flows have no status with this name or number.", "Correct the status."),
+  no_status: failure("Flows have no status with this name or number."),
 };
 
 export const codeRows: Readonly<Record<string, CodeRow>> = { ...own, ...shared, ...ofRuns, ...ofAgents, ...ofFlows };

@@ -1,5 +1,5 @@
 /**
- * The tables of the reference pages. A name without a docstring is an error here, so that no row is empty.
+ * The tables and lists of the reference pages. A name without a docstring is an error here, so that no item is empty.
  */
 import type { Described } from "./declarations.js";
 
@@ -15,47 +15,63 @@ export function table(columns: readonly string[], rows: readonly (readonly strin
 }
 
 /** Functions, classes and constants. */
-export function exportsTable(values: readonly Described[]): string {
-  const rows = values.map((one) => [code(one.name + one.parameters), textOf(one)]);
-  return withRemarks(table(["export", "description"], rows), values);
+export function exportsList(values: readonly Described[]): string {
+  const items = values.map((one) => item(one.name + one.parameters, one));
+  return withRemarks(items, values);
 }
 
 /** The methods and fields of an object. @param owner its usual name, such as `client` */
-export function membersTable(owner: string, members: readonly Described[]): string {
-  const rows = members.map((one) => [code(`${owner}.${one.name}${one.parameters}`), code(one.type), textOf(one)]);
-  return withRemarks(table(["name", "gives", "description"], rows), members, `${owner}.`);
+export function membersList(owner: string, members: readonly Described[]): string {
+  const items = members.map((one) => memberItem(`${owner}.`, one));
+  return withRemarks(items, members, `${owner}.`);
 }
 
-export function optionsTable(options: readonly Described[]): string {
-  const rows = options.map((one) => [optionName(one), optionType(one), textOf(one)]);
-  return withRemarks(table(["option", "type", "description"], rows), options);
+export function optionsList(options: readonly Described[]): string {
+  return withRemarks(options.map(optionItem), options);
 }
 
-/** The options of several calls. One that they share has one row. @param except those that the page has elsewhere */
-export function callOptionsTable(calls: readonly Described[], except: readonly Described[] = []): string {
-  const rows = new Map<unknown, { readonly option: Described; readonly takers: Set<string> }>();
-  for (const call of calls) {
-    for (const option of without(call.options(), except)) {
-      const row = rows.get(option.declaration) ?? { option, takers: new Set() };
-      rows.set(option.declaration, row);
-      row.takers.add(code(call.name));
-    }
+/** Lists the calls of one page, each with its options. An option that several calls share is described at the first. */
+export class CallLists {
+  readonly #common: readonly Described[];
+  /** The call at which each option is described, by the text of its item. */
+  readonly #firstCalls = new Map<string, string>();
+
+  /** @param common the options that the page describes elsewhere */
+  constructor(common: readonly Described[] = []) {
+    this.#common = common;
   }
-  const cells = [...rows.values()].map(({ option, takers }) => [
-    optionName(option),
-    [...takers].join(", "),
-    optionType(option),
-    textOf(option),
-  ]);
-  const options = [...rows.values()].map(({ option }) => option);
-  return withRemarks(table(["option", "of", "type", "description"], cells), options);
+
+  /** @param prefix comes before each name, such as `client.` */
+  of(prefix: string, calls: readonly Described[]): string {
+    // Overloads have the same options, which follow the last of them.
+    const items = calls.flatMap((call, at) => [
+      memberItem(prefix, call),
+      ...(calls[at + 1]?.name === call.name ? [] : this.#optionsOf(prefix, call.name, calls)),
+    ]);
+    return withRemarks(items, calls, prefix);
+  }
+
+  #optionsOf(prefix: string, name: string, calls: readonly Described[]): string[] {
+    const options = calls.filter((call) => call.name === name).flatMap((call) => without(call.options(), this.#common));
+    const own = new Set<string>();
+    const shared = new Map<string, Set<string>>();
+    for (const option of options) {
+      const text = optionItem(option);
+      const first = this.#firstCalls.get(text) ?? prefix + name;
+      this.#firstCalls.set(text, first);
+      if (first === prefix + name) own.add(text);
+      else shared.set(first, (shared.get(first) ?? new Set<string>()).add(code(option.name)));
+    }
+    const others = [...shared].map(([first, names]) => `- ${[...names].join(", ")}: as for ${code(first)}.`);
+    return [...own, ...others].map((line) => `  ${line}`);
+  }
 }
 
-/** Adds a section below the table for each name that has remarks. Its overloads share that section. */
-function withRemarks(rendered: string, all: readonly Described[], prefix = ""): string {
+/** Adds a section below the list for each name that has remarks. Its overloads share that section. */
+function withRemarks(items: readonly string[], all: readonly Described[], prefix = ""): string {
   const remarked = all.filter(({ remarks }) => remarks !== "");
   const sections = remarked.map(({ name, remarks }) => `#### ${code(prefix + name)}\n\n${remarks}`);
-  return [rendered, ...new Set(sections)].join("\n\n");
+  return [items.join("\n"), ...new Set(sections)].join("\n\n");
 }
 
 export function without(all: readonly Described[], others: readonly Described[]): Described[] {
@@ -81,12 +97,18 @@ export function code(text: string): string {
   return text === "" ? "" : `\`${text}\``;
 }
 
-function optionName({ name, isOptional }: Described): string {
-  return isOptional ? code(name) : `${code(name)} (required)`;
+function memberItem(prefix: string, member: Described): string {
+  const { name, parameters, type } = member;
+  return item(`${prefix}${name}${parameters}${type === "" || type === "void" ? "" : `: ${type}`}`, member);
 }
 
-function optionType({ parameters, type }: Described): string {
-  return code(parameters === "" ? type : "function");
+function optionItem(option: Described): string {
+  const { name, isOptional, parameters, type } = option;
+  return item(`${name}${isOptional ? "?" : ""}: ${parameters === "" ? type : "function"}`, option);
+}
+
+function item(signature: string, described: Described): string {
+  return `- ${code(signature)}. ${textOf(described)}`;
 }
 
 function textOf({ name, text, declaration }: Described): string {

@@ -2,7 +2,7 @@
  * docs/reference/modules.md: the modules of the package besides `slct/client` and `slct/sdk`.
  */
 import type { Declarations } from "./declarations.js";
-import { code, exportsTable, membersTable, optionsTable, page } from "./markdown.js";
+import { code, exportsList, membersList, optionsList, page } from "./markdown.js";
 
 interface Module {
   readonly name: string;
@@ -57,14 +57,14 @@ export function modulesPage(declarations: Declarations): string {
   const parts = modules.flatMap(({ name, file, guide, options = {}, objects = {} }) => [
     `## ${code(name)}`,
     `${guide} has examples.`,
-    exportsTable(declarations.values(file)),
+    exportsList(declarations.values(file)),
     ...Object.entries(options).flatMap(([taker, type]) => [
       `### Options of ${code(taker)}`,
-      optionsTable(declarations.members(file, type)),
+      optionsList(declarations.members(file, type)),
     ]),
     ...Object.entries(objects).flatMap(([owner, type]) => [
       `### Members of ${code(type)}`,
-      membersTable(owner, declarations.members(file, type)),
+      membersList(owner, declarations.members(file, type)),
     ]),
   ]);
   return page("Other modules", "the docstrings of these modules", ...parts);

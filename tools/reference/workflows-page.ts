@@ -2,7 +2,7 @@
  * docs/reference/workflows.md: the options of definitions, everything on `p`, and the exports of `slct/sdk`.
  */
 import type { Declarations } from "./declarations.js";
-import { callOptionsTable, exportsTable, membersTable, optionsTable, page, sectionsOf, without } from "./markdown.js";
+import { CallLists, exportsList, membersList, optionsList, page, sectionsOf, without } from "./markdown.js";
 
 const module = "sdk/sdk.ts";
 
@@ -17,48 +17,47 @@ const sections = {
 export function workflowsPage(declarations: Declarations): string {
   const members = (type: string) => declarations.members(module, type);
   const exported = declarations.values(module);
-  const named = (...names: readonly string[]) => exported.filter(({ name }) => names.includes(name));
+  const windows = exported.filter(({ name }) => name === "debounce" || name === "batch");
   const adding = members("Windows").filter(({ name }) => name === "add");
   return page(
     "Workflow reference",
     "the docstrings of `slct/sdk`",
     'The [guide](../sdk/guide.md) has examples. A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`.',
     "## Options of `workflow`",
-    optionsTable(members("WorkflowOptions")),
+    optionsList(members("WorkflowOptions")),
     "## Options of a limit",
     "`concurrency` and `rate` take a value, an object with these fields, or a list of up to 16 of them. See [flow control](../sdk/limits.md).",
-    optionsTable(members("Keyed")),
+    optionsList(members("Keyed")),
     ...contextParts(declarations),
     "## Options of `retry`",
-    optionsTable(members("RetryPolicy")),
+    optionsList(members("RetryPolicy")),
     "## The argument of a step",
-    membersTable("step", members("StepContext")),
+    membersList("step", members("StepContext")),
     "`step.publish` has these options:",
-    optionsTable(members("PublishOptions")),
+    optionsList(members("PublishOptions")),
     "## Notes of a step",
     "The option `notes` of `p.step` returns these fields. The workflow still gets the whole.",
-    optionsTable(members("StepNotes")),
+    optionsList(members("StepNotes")),
     "## The handle of another run",
     "`p.run` returns this handle.",
-    membersTable("other", members("OtherRun")),
+    membersList("other", members("OtherRun")),
     "## Options of `activity`",
-    optionsTable(members("ActivityOptions")),
+    optionsList(members("ActivityOptions")),
     "The function of an activity gets all that a step gets, and:",
-    membersTable("a", without(members("ActivityContext"), members("StepContext"))),
+    membersList("a", without(members("ActivityContext"), members("StepContext"))),
     "## Options of `object`",
-    optionsTable(members("ObjectOptions")),
+    optionsList(members("ObjectOptions")),
     "The third argument of `object` has `initial`, which gives the first state of a key, and the `handlers`.",
     "A handler gets `o`, which has the methods of `p` except for `request`, and:",
-    membersTable("o", without(members("ObjectContext"), members("RunContext"))),
-    "## Options of `debounce` and `batch`",
-    callOptionsTable(named("debounce", "batch")),
+    membersList("o", without(members("ObjectContext"), members("RunContext"))),
+    "## `debounce` and `batch`",
+    new CallLists().of("", windows),
     "Both return a definition for a worker, which also has this method:",
-    membersTable("windows", adding),
-    callOptionsTable(adding),
+    new CallLists().of("windows.", adding),
     ...flowParts(declarations),
     "## Exports",
     "`slct/sdk` also has `createClient`, `channel`, `typed`, the cases, the codecs and the errors of [`slct/client`](client.md#exports).",
-    exportsTable(without(exported, declarations.values("sdk/client.ts"))),
+    exportsList(without(exported, [...windows, ...declarations.values("sdk/client.ts")])),
   );
 }
 
@@ -67,17 +66,17 @@ function flowParts(declarations: Declarations): string[] {
   return [
     "## Flows",
     "A step of a [flow](../sdk/objects.md#flows) has these options:",
-    optionsTable(members("FlowStepOptions")),
+    optionsList(members("FlowStepOptions")),
     "Its endpoint gets this input:",
-    membersTable("input", members("StepInput")),
+    membersList("input", members("StepInput")),
     "`flows(client)` has these methods:",
-    membersTable("flows", members("Flows")),
+    membersList("flows", members("Flows")),
     "`execute` has these options:",
-    optionsTable(members("ExecuteOptions")),
+    optionsList(members("ExecuteOptions")),
     "`status` and `executions` give these fields:",
-    membersTable("view", members("FlowView")),
+    membersList("view", members("FlowView")),
     "`flowWorkflows` has these options:",
-    optionsTable(members("FlowCallOptions")),
+    optionsList(members("FlowCallOptions")),
   ];
 }
 
@@ -86,10 +85,10 @@ function contextParts(declarations: Declarations): string[] {
   // `WorkflowContext` repeats some members only to give them the declared types.
   const general = members("RunContext");
   const added = members("WorkflowContext").filter(({ name }) => general.every((one) => one.name !== name));
+  const lists = new CallLists();
   const parts = sectionsOf([...general, ...added], sections).flatMap(([heading, calls]) => [
     `### ${heading}`,
-    membersTable("p", calls),
-    ...(calls.some((call) => call.options().length > 0) ? [callOptionsTable(calls)] : []),
+    lists.of("p.", calls),
   ]);
-  return ["## The context `p`", ...parts, membersTable("p.info", members("RunInfo"))];
+  return ["## The context `p`", ...parts, membersList("p.info", members("RunInfo"))];
 }

@@ -48,9 +48,9 @@ export interface TransportOptions {
    * Sends each request, by plain HTTP. Default: one connection for all requests on Node.js, and the global `fetch`
    * elsewhere.
    * @remarks
-   * The connection is opened with `node:http` or `node:https` and their global agents, so `NODE_EXTRA_CA_CERTS` applies.
-   * The global `fetch` sends streams and bodies above 64 KiB. It sends all requests if the program has replaced it, or
-   * if the connection cannot be opened, for example because only the proxy of a dispatcher reaches the nodes.
+   * The connection uses the global agents of `node:http` and `node:https`, so `NODE_EXTRA_CA_CERTS` applies. The global
+   * `fetch` sends streams and bodies above 64 KiB, and everything if the program has replaced it or the connection
+   * cannot be opened.
    */
   readonly fetch?: Fetch;
   /**
@@ -64,8 +64,6 @@ export interface TransportOptions {
    * A file with the token in its first line, in place of `token`. The client reads it again within a second when it
    * changes, so a rotation needs no restart. Default: the environment variable `SLCT_TOKEN_FILE`, which counts more than
    * `SLCT_TOKEN`.
-   * @remarks
-   * The file must have a token when the client is made. If it is empty or missing later, the last token stays.
    */
   readonly tokenFile?: string;
   /**
@@ -78,9 +76,8 @@ export interface TransportOptions {
   /**
    * The timeouts and the backoff of all calls.
    * @remarks
-   * The time of a `wait` is added to the timeouts, but an outage can end the call earlier. While a request waits, the
-   * client leaves a node that is silent for 2 s, or not ready for 1.5 s. If a node stops, the wait continues at another
-   * one. With a single endpoint, it leaves only a silent connection, and opens a new one.
+   * While a request waits, the client leaves a node that is silent for 2 s, or not ready for 1.5 s, and continues the
+   * wait at another one.
    */
   readonly retry?: RetryOptions;
   /**

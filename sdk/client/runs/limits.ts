@@ -49,9 +49,7 @@ export function limitCalls(access: Access) {
      * value in the code. 0 stays even then.
      * @param name a workflow, `queue:activity`, or the name of a shared limit or of a limit for takes
      * @throws SlctError `not_found`, `bad_request`; `too_many` if 100 keys have a value of their own
-     * @remarks
-     * Up to 100 keys of a limit can have a value of their own. The value 0 survives even a deployment that removes the
-     * limit or gives it a key. The stop of a single key needs a `keyField` for that.
+     * @see docs/sdk/limits.md#change-a-limit
      */
     async setLimit(name: string, values: LimitValues, options: CallOptions = {}): Promise<LimitOut[]> {
       const { concurrency, rate, key: Key, keyed: Keyed, hold } = values;

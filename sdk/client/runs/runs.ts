@@ -190,15 +190,7 @@ function reads(access: Access) {
     /**
      * Reads one page of the steps, waits, signals and children of a run.
      * @throws SlctError `not_found`, `encoded`
-     * @remarks
-     * - A step keeps its first and its last four failed attempts, with 200 characters of each error.
-     * - A loop keeps up to 20 records of its finished iterations, without values, and totals for 20 names of steps. A
-     *   loop with more than two steps a second shows only the last one, and a keyed object keeps none.
-     * - The times count each moment once. It is work if a step of the run or of an awaited child was executing, and
-     *   queue time if one of them waited for a worker.
-     * - If the name of an inbox, a limit or a key has a slash or more than 48 bytes, the service stores a fingerprint
-     *   of 32 hex digits instead. You see it in lists of channels and states, and for a run whose codec you lack.
-     *   `slct run tell` and `slct limit set --key` accept both.
+     * @see docs/sdk/debugging.md#see-what-a-run-has-done
      */
     async getTimeline(run: RunRef, options: TimelineOptions = {}): Promise<TimelineOut> {
       const { cursor, limit, order, values, items } = options;
@@ -226,16 +218,9 @@ function lists(access: Access) {
   };
   return {
     /**
-     * Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page.
-     * @remarks
-     * - A list sees every change that was acknowledged before it. Each node has an index, so the time depends on the
-     *   size of the result, and not on the number of all runs.
-     * - Give a run at most 15 labels, because the filters `retrying`, `cancelled` and `terminated` need one for the
-     *   SDK. The filter `owed` needs none.
-     * - `codeVersion` is not in the index, so add `type` and `status`. With it, a page can be empty and still have a
-     *   `Cursor`, and a count reads at most 10,000 runs. For encoded runs, the client needs their codec.
-     * - `codeVersion: 2` also finds the runs that version 2 has paused before they could move to it.
-     * - With `where`, a page can be empty and still have a `Cursor`. Count such runs with `countRuns`.
+     * Lists one page of runs. With `where` or `codeVersion`, a page can be empty and still have a `Cursor`, and
+     * `counts` may stop after 10,000 runs.
+     * @see docs/sdk/debugging.md#find-runs
      */
     async listRuns(options: ListRunsOptions = {}): Promise<RunList> {
       const query = filterOf(options);
@@ -288,12 +273,7 @@ function roster({ requester }: Access) {
       return requester.call("GET", "/workers", options, { query: { prefix: options.prefix } });
     },
 
-    /**
-     * Reads how many runs of each type wait for a worker or have one.
-     * @remarks
-     * Runs that wait for a timer, a signal or a limit are in no queue. A node remembers the polls of workers for five
-     * minutes, and forgets them when it restarts.
-     */
+    /** Reads how many runs of each type wait for a worker or have one. */
     listQueues(
       options: ReadOptions & {
         /** Only the queues for IDs that begin with this. */
@@ -333,10 +313,7 @@ function changes(access: Access) {
      * runs that were started since.
      * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
      *   empty; `plan_changed`
-     * @remarks
-     * The dry run of a retry or a resume counts the work of all runs in `Totals`. With its `Plan` as `ifPlan`, the call is
-     * refused before its first change if it would reach another run, or do something else to one. A plan names at most
-     * 10,000 runs. If runs change during the call, they are in `Refused`, or the call throws between two pages of 100.
+     * @see docs/sdk/failed-runs.md#many-runs
      */
     changeRuns: (
       action: "cancel" | "terminate" | "retry" | "resume" | "tell",

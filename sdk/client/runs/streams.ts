@@ -58,9 +58,7 @@ export function streamCalls(access: Access) {
     /**
      * Yields each value of a stream once, in order. It ends when the run has ended and all values are read.
      * @throws SlctError `not_found`, even if the run is deleted or replaced while you read, or a restore removes values that you got
-     * @remarks
-     * Each value has the fields `step`, `stepName` and `attempt`. The values of a failed attempt stay valid until a
-     * later value supersedes them. Offsets can have a gap after a crash, but readers miss nothing.
+     * @see docs/sdk/streams.md#read
      */
     async *subscribe<T = Json>(
       id: string,

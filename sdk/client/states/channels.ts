@@ -119,9 +119,6 @@ function plainCalls(requester: Requester, codecs: Codecs) {
     /**
      * Closes a channel. Current and later receivers get `value`.
      * @throws SlctError `closed` if it is closed already
-     * @remarks
-     * A run must receive the value in a select, because `await p.recv(…)` alone throws `closed`. A run that comes after
-     * the deletion of the channel waits as if there had been no close.
      */
     async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: CloseOptions = {}) {
       const json = value === undefined ? undefined : toStored(value, "the value of a close");

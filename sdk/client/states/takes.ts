@@ -70,14 +70,12 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
 
   return {
     /**
-     * Creates a limit for takes, or changes it at once. Holders keep their permits.
+     * Creates a limit for takes, or changes it at once. Holders keep their permits. `deleteState(name)` removes the
+     * limit.
      * @param value a number for a concurrency limit, a rate such as `1000/m`, or `Infinity`. With 0 or `0/m`, no take
      *   passes
      * @throws SlctError `bad_request`; `exists` if the state with this ID is not a limit; `not_ready` in an older
      *   cluster
-     * @remarks
-     * The limit is a state with its name as the ID. Read it with `getState`, and remove it with `deleteState`. A token
-     * needs the right to write each limit that it takes.
      */
     async putLimit(
       name: string,
@@ -95,14 +93,6 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
     /**
      * Waits until one of the cases fires. The others have no effect. If a `take` fires, give its `value` to `free` after the work.
      * @throws SlctError `not_ready` when no case fired within `wait`: nothing was sent, received or taken
-     * @remarks
-     * - A case that is `false`, `null` or `undefined` is left out. A list of cases adds `index` to the result, which is
-     *   the position in the list as you wrote it. If all cases are left out, the select throws a `TypeError`.
-     * - The permit of a take ends after its `lease`, even if the program still works. A program that dies while it
-     *   waits blocks others for at most a minute.
-     * - The client keeps its permit in a state `slct.holder/…`, so its token needs the right to write there. If the
-     *   lease ends and nobody calls `free`, that state is paused, and deleted after the retention time.
-     * - A take and its `free` cost five writes.
      */
     async select<C extends ComputedCases>(cases: C, options: TakeOptions = {}): Promise<Selected<C>> {
       return selectComputed(cases, (plain) => selectPlain(plain, options));

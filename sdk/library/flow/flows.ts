@@ -131,10 +131,8 @@ function executions(client: Client) {
     },
 
     /**
-     * Waits for a flow to end and gives the responses of its last steps, by ID.
+     * Waits for a flow to end and gives the responses of the steps that no other step requires, by ID.
      * @throws Failure `step_failed` with the step in `details`, `aborted`, `timeout`; SlctError as `run.result`
-     * @remarks
-     * The last steps are those that no other step requires. `body.decode(schema?)` gives the value of a response.
      */
     result,
 
@@ -177,11 +175,7 @@ function commands(client: Client) {
     /** Starts no further steps and compensates none until the flow is resumed or aborted. Running steps continue. */
     suspend: (id: string) => tell(id, { do: "suspend" }),
 
-    /**
-     * Continues a suspended flow, and starts failed steps again.
-     * @remarks
-     * The failed steps keep their idempotency keys.
-     */
+    /** Continues a suspended flow, and starts failed steps again with the same idempotency keys. */
     resume: (id: string) => tell(id, { do: "resume" }),
 
     /** Sets the status of a step by hand: `pending` to start a failed step again, `success` to give its response. */

@@ -13,7 +13,15 @@ import { unlessClosed } from "../../workflow/operations/effects.js";
 import { activity } from "../activity.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
 import { post, type HttpClient } from "./http.js";
-import { inputText, responseOf, type FlowReply, type MessageData, type StepInput, type StepInputData, type StoredInput } from "./message.js";
+import {
+  inputText,
+  responseOf,
+  type FlowReply,
+  type MessageData,
+  type StepInput,
+  type StepInputData,
+  type StoredInput,
+} from "./message.js";
 
 export interface StepCall {
   readonly endpoint: Endpoint;
@@ -37,8 +45,8 @@ export interface CallOptions {
    * The private or local destinations that steps may call: host names, addresses and networks such as `10.0.0.0/8`.
    * A step with another one fails with `callback_blocked`. Default: only public addresses.
    * @remarks
-   * The worker resolves the host before each request, and `fetch` resolves it again. To stop a name server that changes
-   * its answer in between, send the requests through a proxy that checks addresses.
+   * A name server can change its answer between this check and the request. To prevent that, use a proxy that checks
+   * addresses.
    */
   readonly allow?: readonly string[];
   /** Called before each attempt over HTTP. If it throws, the attempt fails. */

@@ -24,15 +24,13 @@ export interface FlowStepOptions {
   /**
    * What the step calls: an activity, a workflow, a string, or `{ uri, timeout, heartbeat, retry }`.
    * @remarks
-   * - `activity://queue/name` or `queue.name` calls the activity.
-   * - `process://name/version` calls the workflow.
+   * - `activity://queue/name` or `queue.name` calls the activity, and `process://name/version` calls the workflow.
    * - `chan://name` sends the input on the channel, and succeeds with `null` when a receiver has taken it.
-   * - `http://…` and `https://…` post the input as JSON, with an `Idempotency-Key`. The response has at most 1 MiB.
-   *   408, 425, 429, 5xx and broken connections are retried. Any other status except 2xx is a failure.
+   * - `http://…` and `https://…` post the input as JSON, with an `Idempotency-Key`. 408, 425, 429, 5xx and broken
+   *   connections are retried. The response has at most 1 MiB.
    *
-   * The request and the responses are messages `{ header, body }`. Between HTTP endpoints, the JSON of a body does not
-   * change. An activity or a workflow gets parsed values, in which an integer beyond 2^53 is a `BigInt`.
-   * The input of one step has at most 2 MiB, and so has the result of a flow.
+   * The request and the responses are messages `{ header, body }`, and `body.decode(schema?)` gives the value. The
+   * input of a step and the result of a flow have at most 2 MiB each.
    */
   readonly endpoint: EndpointLike;
   /** The steps that must succeed before this one starts. */
@@ -45,13 +43,12 @@ export interface FlowStepOptions {
   /**
    * The endpoint that reverses this step if the flow fails or is aborted.
    * @remarks
-   * - It is called without `response` for a step that was cancelled, timed out, or lost its connection.
-   * - Only a refusal in the first attempt counts as not done: a `Failure` of the endpoint, or a status from 400 that is
-   *   not retried. If the effect may have happened anyway, throw `new Failure(message, { maybeDone: true })`.
-   * - If a step that may have had its effect has a fallback, it is compensated when the fallback starts.
-   * - Compensations wait for the cancelled steps to end, but start anyway if none ends for a minute.
-   * - If a compensation fails, the others still execute, and the run gets the problem `owed`. You cannot retry a flow,
-   *   so reverse that step by hand.
+   * - It gets no `response` for a step that was cancelled, timed out, or lost its connection.
+   * - Only a step that is refused in its first attempt is not compensated. If it may have had its effect anyway, throw
+   *   `new Failure(message, { maybeDone: true })`.
+   * - A step with a fallback is compensated when the fallback starts.
+   * - Compensations wait for the cancelled steps, but start anyway if none ends for a minute. If one fails, the others
+   *   still execute, and the run gets the problem `owed`. Reverse that step by hand.
    */
   readonly compensate?: EndpointLike;
 }

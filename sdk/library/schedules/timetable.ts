@@ -10,17 +10,7 @@ import { durationMs, type Duration } from "../../values/duration.js";
 export interface Timetable {
   /**
    * Five fields, or six with seconds first: `0 9 * * mon-fri`.
-   * @remarks
-   * A field is `*`, a value, a range (`1-5`), a step, or a list of these. A step is `*` or a range followed by `/15`,
-   * or `5/15` for "from 5 on". If neither the day of the month nor the weekday is `*`, one of them must match:
-   * `0 0 1,15 * mon` starts on these two days, and on every Monday. Write `+mon` if both must match.
-   *
-   * When the clocks change for daylight saving, the fields for the second, the minute and the hour decide:
-   *
-   * - If they have only values, lists and ranges, as in `0 2,14 * * *`, a skipped time starts a run at the end of the
-   *   gap. A time that occurs twice starts a run the first time.
-   * - If they have a `*` or a step, as in `0 * * * *`, a skipped time starts no run. A time that occurs twice starts a
-   *   run both times.
+   * @see docs/sdk/schedules.md#cron
    */
   readonly cron?: string;
   /** The time zone of `cron`, such as `Europe/Berlin`. Default UTC. */
@@ -30,15 +20,7 @@ export interface Timetable {
   /**
    * If an earlier run has not ended: `skip` this one (default), start it afterwards (`queue`), `cancel` the earlier one
    * first, or `allow` both.
-   * @remarks
-   * - With `cancel`, a run that still waits at the next time is replaced by the newer run.
-   * - While a paused run holds later runs back, the run `slct.schedule/NAME` has the problem `stuck`.
-   * - A run counts again after a retry or a reset, but the repair itself does not wait. If the token of the worker may not
-   *   list runs, only the last 20 failed runs and the last 10 others count again.
-   * - Open runs still count after you change or recreate the schedule. After a change from `allow`, at least the last
-   *   30 count.
-   * - A queued run appears as `slct.schedule.queued/…`. It notices within 10 minutes if you delete the run that it
-   *   waits for.
+   * @see docs/sdk/schedules.md#overlap
    */
   readonly overlap?: "skip" | "queue" | "cancel" | "allow";
   /**

@@ -30,8 +30,7 @@ export const registry = ((globalThis as Record<symbol, unknown>)[Symbol.for("slc
  * registerForm(Money, { name: "money", write: (money) => money.cents, read: (cents) => new Money(cents) });
  * ```
  * @throws TypeError if a part of `form` is missing, or if another class has its name
- * @remarks
- * A subclass needs a form of its own. List the class in {@link RegisteredClasses}, so that the type of `p.step` keeps it.
+ * @see docs/sdk/values.md#your-own-classes
  */
 export function registerForm<T extends object, Written>(
   type: { readonly prototype: T; readonly name: string },

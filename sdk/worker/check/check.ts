@@ -71,25 +71,7 @@ const checkKinds: KindsOf<CheckOptions> = {
  * const { ok, findings } = await check({ client, workflows: [order, billing] });
  * ```
  * @throws SlctError `bad_request` for wrong options, and the errors of requests
- * @remarks
- * The result is the report that `slct run check` prints with `-o json`. Its verdicts are in lower case. One check
- * covers one namespace.
- *
- * - A run breaks if the code lacks a version that an open run, a schedule or a window needs. It also breaks if the code
- *   does not fit its journal, throws, would end it at once, or cannot decode it.
- * - The check warns if the retry of a failed run would not fit, or if the code starts a loop with a field that the stored loop state lacks.
- * - If a run has passed a use that workers refuse in new work, such as `fetch` outside of a step, the check warns of each
- *   open run of that version.
- * - It replays the last 1,000 failed runs. Of the completed runs, it leaves out those that took an old branch of
- *   `p.since` that no open run takes.
- * - Messages show a wait by its channels: `order/17/~in/vote` is the signal `vote` of that run, and
- *   `order/17/~in/?raise` is its request `raise`.
- * - After a rollback, both calls of `p.since(3) && !p.since(4)` can be removed when no run can take that branch. The
- *   check finds such a pair only in the function of a TypeScript workflow, and judges other calls one by one.
- * - It misses a first step that has only just begun, and a `p.since` in a function that no replay reaches. Finished
- *   loop iterations are not stored, and neither are completed runs with `keep: "result"`.
- * - On two slow cores, 5,000 open runs with two finished steps each take 6 to 9 seconds of CPU, and 111 MB with
- *   `--max-old-space-size=48`.
+ * @see docs/sdk/changing-code.md#check-before-you-deploy
  */
 export async function check(options: CheckOptions): Promise<CheckReport> {
   const problems = problemsOf(options, checkKinds);

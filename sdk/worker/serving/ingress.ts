@@ -59,30 +59,15 @@ const passing = ["unreachable", "timeout", "no_leader", "overloaded"] as const;
  * http.createServer(nodeHandler(ingress({ services: [mail], objects: [account], endpoints }))).listen(3000);
  * ```
  * @remarks
- * **Requests**
+ * - `POST /mail/welcome` calls a handler of a service with the JSON body, and `POST /account/alice/add` one of the
+ *   object `alice`.
+ * - `GET /mail/welcome/r1` and `GET /account/alice/add/r1` read the result of the call with the `Idempotency-Key` `r1`.
+ * - `?wait=10` or `Prefer: wait=10` waits this many seconds. `Prefer: respond-async` does not wait, and `?delay=24h`
+ *   starts the call later.
  *
- * - `POST /mail/welcome` calls a handler of a service, with the JSON body as its input. No body means `null`.
- * - `POST /account/alice/add` sends a message to the object with the key `alice`.
- * - `GET /mail/welcome/r1` and `GET /account/alice/add/r1` read the result of the call with the idempotency key `r1`.
- * - Requests with the same `Idempotency-Key` make one call during the retention time. Without a key, each request is a
- *   new call.
- * - `?wait=10` or `Prefer: wait=10` waits this many seconds for the result. `Prefer: respond-async` responds as soon as
- *   the call is stored, and `?delay=24h` starts the call later.
- *
- * **Responses**
- *
- * - 200 has the result as JSON. Bytes have the same form as in the HTTP API.
- * - 202 means that the call is stored, and that its result will be at `Location`. The body has `ID`, `Status` and
- *   `Location`. With a token that may only start, each call gets this response, without `Status`.
- * - 400 means that the body is not JSON, or does not fit the schema (`invalid_value`, with `details.Issues`).
- * - 404 means that there is no such handler or call.
- * - 409 means that another body was sent with this idempotency key.
- * - 413 means that the body has more than 4 MiB.
- * - 422 means that the handler has thrown. The body has the `code` and the `details` of the error.
- * - 503 means that the cluster is unreachable. Retry with the same idempotency key.
- *
- * For a prefix in express, use `app.all("/api/{*rest}", …)` with the option `path: "/api"`, because
- * `app.use("/api", …)` removes the prefix from the URL.
+ * 200 has the result. 202 has `ID`, `Status` and the `Location` of the result, and is the only success for a token that
+ * may only start. 400 means an invalid body, 404 an unknown handler or call, 409 another body for this key, and 413 a
+ * body above 4 MiB. 422 has the `code` and `details` that the handler has thrown. After 503, retry with the same key.
  */
 export function ingress(options: IngressOptions): Handler {
   const { clock = systemClock } = options;

@@ -23,11 +23,8 @@ import type * as web from "../../values/web.js";
 /** What to run for calls of the service, and which calls to accept. */
 export interface ServeOptions extends RuntimeOptions, Connection {
   /**
-   * The `--callback-secrets` of the nodes, `whsec_…`. A call without a valid signature gets 401. While you rotate a
-   * secret, give both.
-   * @remarks
-   * A call that is older than five minutes gets 401 too. `npm start` writes its secret into `.slct/cluster.json` as
-   * `webhookSecret`.
+   * The `--callback-secrets` of the nodes, `whsec_…`. A call gets 401 without a valid signature, or if it is older than
+   * five minutes. While you rotate a secret, give both.
    */
   readonly secrets?: readonly string[];
   /**
@@ -82,11 +79,7 @@ const bodyLengthMax = 8 * 1024 * 1024;
 /**
  * Makes a web handler that executes runs when the service calls it, for platforms that cannot poll.
  * @throws TypeError without endpoints or a client; SlctError `bad_request` without secrets, unless `unsigned` is set
- * @remarks
- * The children and the activities of a run inherit its callback, so no worker that polls gets them. Give the handler all
- * of these workflows and activities.
- *
- * The handler stores each step before the next one starts, as a worker does.
+ * @see docs/sdk/workers.md#called-by-the-service-typescript
  */
 export function serve(options: ServeOptions): Handler {
   checkWorkerOptions("serve", options, serveKinds);
