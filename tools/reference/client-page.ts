@@ -2,7 +2,7 @@
  * docs/reference/client.md: `createClient`, the client, the handle of a run, and the other exports of `slct/client`.
  */
 import type { Declarations, Described } from "./declarations.js";
-import { CallLists, code, exportsList, membersList, optionsList } from "./markdown.js";
+import { CallLists, code, exportsList, optionsList } from "./markdown.js";
 import { page, sectionsOf, without } from "./markdown.js";
 
 const module = "sdk/client.ts";
