@@ -24,6 +24,8 @@ export interface Node {
   readonly clusterVersion: number;
   /** The retention time in force at that index. Undefined while this node has no records. */
   readonly retentionMs: number | undefined;
+  /** The shortest retention time that an admin has replaced, as far as the settings remember. */
+  readonly formerRetentionMs?: number | undefined;
   /** Undefined unless the cluster has begun with a backup. */
   readonly restore: Restore | undefined;
   /** The holds at the applied index. */

@@ -88,6 +88,11 @@ export class RestartingNode implements Node {
     return this.#clusterVersion;
   }
 
+  get formerRetentionMs(): number | undefined {
+    const former = (this.#replica?.store.get(keys.meta) as Meta | undefined)?.settings.former?.retentionMs;
+    return former?.length ? Math.min(...former.map(Number)) : undefined;
+  }
+
   get retentionMs(): number | undefined {
     return (this.#replica?.store.get(keys.meta) as Meta | undefined)?.settings.retentionMs;
   }

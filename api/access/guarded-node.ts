@@ -63,6 +63,10 @@ export class GuardedNode implements Node {
     return this.#node.clusterVersion;
   }
 
+  get formerRetentionMs(): number | undefined {
+    return this.#node.formerRetentionMs;
+  }
+
   get retentionMs(): number | undefined {
     return this.#node.retentionMs;
   }

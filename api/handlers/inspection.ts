@@ -72,6 +72,10 @@ export function getToken({ api, caller }: Exchange): Promise<Reply> {
     Metrics: metrics,
     Admin: admin,
   };
-  const headers = present({ "Slct-Cluster-Id": api.clusterId, "Slct-Retention-Ms": api.node.retentionMs?.toString() });
+  const headers = present({
+    "Slct-Cluster-Id": api.clusterId,
+    "Slct-Retention-Ms": api.node.retentionMs?.toString(),
+    "Slct-Former-Retention-Ms": api.node.formerRetentionMs?.toString(),
+  });
   return Promise.resolve(json(200, { Name: caller?.name ?? null, ...rights }, api.node.appliedIndex, headers));
 }

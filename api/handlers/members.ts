@@ -23,8 +23,17 @@ export async function addMember(exchange: Exchange): Promise<Reply> {
 export async function moveMember(exchange: Exchange): Promise<Reply> {
   const id = memberId(exchange.params["node"] ?? "");
   const member = { id, ...addressesOf(await neededBodyOf(exchange, "AddressBody")) };
+  await checkAddress(exchange, member);
   const { index } = await exchange.api.node.change({ kind: "move", ...member });
   return json(200, memberOut(member), index);
+}
+
+/** The links to a running node outlast a wrong address, so the mistake would show only after a restart. */
+async function checkAddress({ api: { node } }: Exchange, { id, api }: Addresses & { readonly id: string }) {
+  const running = (await node.cluster()).nodes.find((one) => one.id === id && one.reachable);
+  if (running === undefined || baseUrl(running.api) === api) return;
+  const advice = "First stop it, or start it with its new address in --members.";
+  throw new SlctError("exists", `${id} runs at ${running.api}, and not at ${api}. ${advice}`);
 }
 
 export async function removeMember({ api, params }: Exchange): Promise<Reply> {

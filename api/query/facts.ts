@@ -64,6 +64,7 @@ export class Facts {
   has(path: readonly string[]): boolean {
     const [root, first = "", name = ""] = path;
     if (root === "workflow") return this.workflow === first;
+    if (root === "id") return this.id === first;
     if (root === "waits") return [this.waits[first as keyof Waits]].flat().includes(name);
     let value: unknown = root === "vars" ? this.vars : this.labels;
     for (const key of path.slice(1)) value = value instanceof Map ? value.get(key) : undefined;

@@ -267,6 +267,7 @@ function bytesOf({ vars, lastDetails, packed, selects }: State): number {
 
 function absenceText({ path: [root, ...keys] }: Field): string {
   if (root === "workflow") return `No run that the query has read has the workflow ${keys.join()}`;
+  if (root === "id") return `No run that the query has read has the ID ${keys.join()}`;
   if (root === "waits") return `No run that the query has read has ${JSON.stringify(keys[1])} in waits.${keys[0]}`;
   return `No run that the query has read has the ${root === "vars" ? "variable" : "label"} ${keys.join(".")}`;
 }

@@ -16,7 +16,7 @@ export class Mistake extends Error {
   }
 }
 
-/** A variable, one of its fields, or a label. Or a workflow or the name in a wait, whose absence the expression tests. */
+/** A variable, one of its fields, or a label. Or a workflow, an ID or the name in a wait, whose absence the expression tests. */
 export interface Field {
   /** Such as `["vars", "address", "city"]`, `["waits", "signals", "paid"]` or `["workflow", "order"]`. */
   readonly path: readonly string[];
@@ -254,11 +254,12 @@ function testedPath(node: ASTNode): string[] | undefined {
   return root && key !== undefined ? [...root, key] : undefined;
 }
 
-/** The paths of the names in `"paid" in waits.signals`, `workflow == "order"` and `workflow in ["order"]`. */
+/** The paths of the names in `"paid" in waits.signals`, `id == "order/17"` and `workflow in ["order"]`. */
 function comparedNames(node: ASTNode): string[][] {
   if (node.op !== "==" && node.op !== "!=" && node.op !== "in") return [];
   const [left, right] = node.args;
   const literals = [left, ...(right.op === "list" ? right.args : [right])].flatMap((one) => textOf(one) ?? []);
   if (right.op === "." && isName(right.args[0], "waits")) return literals.map((name) => ["waits", right.args[1], name]);
-  return isName(left, "workflow") || isName(right, "workflow") ? literals.map((name) => ["workflow", name]) : [];
+  const root = ["workflow", "id"].find((name) => isName(left, name) || isName(right, name));
+  return root ? literals.map((name) => [root, name]) : [];
 }

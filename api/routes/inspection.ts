@@ -123,7 +123,7 @@ export const inspectionRoutes: Rows = {
     right: "token",
     handler: getToken,
     summary:
-      "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster, and Slct-Retention-Ms has its retention time.",
+      "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster, Slct-Retention-Ms has its retention time, and Slct-Former-Retention-Ms the shortest one before.",
     responses: { 200: "Token" },
   },
   "GET /sign-in": {

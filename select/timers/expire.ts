@@ -111,7 +111,10 @@ function endDelay(txn: Txn, id: StateId): void {
 const recheckMsMin = 1000;
 
 function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
-  const untilMs = removal !== undefined && !mayContinue(removal) ? 0 : neededUntilMs(txn, id);
+  // The retention time may have become longer since this deadline was armed.
+  const { updatedAtMs = 0 } = removal ?? openState(txn, id)?.now ?? {};
+  const keptMs = wholeMs(updatedAtMs + txn.settings.retentionMs);
+  const untilMs = Math.max(keptMs, removal !== undefined && !mayContinue(removal) ? 0 : neededUntilMs(txn, id));
   const isNeeded = untilMs > txn.nowMs;
   // Only a state that is removed may be skipped. One that stays is written again, so it must be read.
   if (removal !== undefined && !isNeeded && !owes(removal)) txn.packing.skipReading(id, removal);

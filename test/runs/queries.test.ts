@@ -119,7 +119,7 @@ test("a misspelt variable or label selects nothing, and says so", async () => {
   for (const where of ["!has(vars.ctiy)", '!("tenat" in labels)', "has(vars.address.zp) == false"])
     expect((await errorOf(found(where))).message).toMatch(/at position \d.* may be misspelt/);
   // Only a run that has ended has this variable.
-  for (const where of ['!("aproved" in waits.signals)', 'workflow != "ordr"', '!(workflow in ["ordr"])'])
+  for (const where of ['!("aproved" in waits.signals)', 'workflow != "ordr"', '!(workflow in ["ordr"])', 'id != "a"'])
     await expect(found(where), where).rejects.toThrow("may be misspelt");
   expect((await found("!has(vars.fails)", { status: "open" })).keys).toBe("abcd");
   expect(await found("!has(vars.ctiy)", { type: "other" })).toEqual({ keys: "", warnings: [] });

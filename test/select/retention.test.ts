@@ -22,9 +22,16 @@ function put(id: string, more: Partial<PutCommand>, ...children: string[]): Comm
 const child = put("child", failed);
 const parent = (more: Partial<PutCommand>) => put("parent", more, "child");
 const removal = (id: string): Command => ({ kind: "delete", id, force: true });
+const longer: Command = {
+  kind: "configure",
+  seed: new Uint8Array(16),
+  settings: { ...settings, retentionMs: 2 * retentionMs, revision: 1 },
+};
 
 test.for<[string, (Command | number)[], string[]]>([
   ["goes without a caller", [child, retentionMs], []],
+  ["stays if the retention time has become longer", [child, longer, retentionMs], ["child"]],
+  ["goes after that longer time", [child, longer, retentionMs, retentionMs], []],
   ["stays with an open caller", [child, parent(open), retentionMs, retentionMs], ["child", "parent"]],
   ["goes after its caller is deleted", [child, parent(open), retentionMs, removal("parent"), retentionMs], []],
   ["stays with a caller that has ended later", [child, halfMs, parent({}), halfMs], ["child", "parent"]],

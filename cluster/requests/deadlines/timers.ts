@@ -7,6 +7,7 @@
  */
 import { sparingDebts } from "../../../migrations/debts.js";
 import type { Command } from "../../../select/command.js";
+import { readHolds } from "../../../select/leases/holds.js";
 import { latestMs } from "../../../select/timers/expire.js";
 import { dueOf, keys } from "../../../select/keys.js";
 import type { Deadline } from "../../../select/timers/timer.js";
@@ -81,7 +82,13 @@ export class Timers {
       // Removals get what the timers leave, but always one entry, because records must not pile up under constant load.
       flyingMax: () => Math.max(flyingMax - this.#urgent.flying, expireMax),
     };
-    this.#removals = new Expiry({ ...removals, keyOf: keys.removal });
+    // A restored cluster begins held, and must not delete the runs for which it was restored before anybody has read them.
+    const isHeld = () => readHolds(store).some(({ scope }) => scope === "");
+    this.#removals = new Expiry({
+      ...removals,
+      keyOf: keys.removal,
+      flyingMax: () => (isHeld() ? 0 : removals.flyingMax()),
+    });
     this.#removalsAmongTimers = new Expiry({ ...removals, keyOf: keys.deadline });
   }
 

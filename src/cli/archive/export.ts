@@ -26,6 +26,8 @@ export interface Export {
    */
   readonly untilMs: number;
   readonly retentionMs: number;
+  /** The shortest retention time that the cluster has had before. */
+  readonly formerRetentionMs?: number;
   /** A file ends when it reaches one of these. The bytes are those before compression. */
   readonly fileRunsMax: number;
   readonly fileBytesMax: number;
@@ -106,12 +108,21 @@ async function* filesOf(all: AsyncIterable<Line>, { fileRunsMax, fileBytesMax }:
   if (lines.length > 0) yield lines;
 }
 
-async function passGap({ source, clock, retentionMs }: Export, progress: Progress): Promise<Progress> {
-  const gap = await findGap(source, progress, { nowMs: clock(), retentionMs });
+async function passGap(
+  { source, clock, retentionMs, formerRetentionMs }: Export,
+  progress: Progress,
+): Promise<Progress> {
+  const gap = await findGap(source, progress, { nowMs: clock(), retentionMs, formerRetentionMs });
   if (gap === undefined) return progress;
   if (!source.acceptsGap) throw gap;
   source.warn(gap.message);
   return { ...progress, GapAccepted: true };
+}
+
+interface Times {
+  readonly nowMs: number;
+  readonly retentionMs: number;
+  readonly formerRetentionMs: number | undefined;
 }
 
 /** A failed run stays as long as its caller, so it does not show how far retention has come. */
@@ -129,7 +140,7 @@ const endStatuses = ["completed", "cancelled", "terminated"] as const;
 async function findGap(
   source: Source,
   progress: Progress,
-  { nowMs, retentionMs }: { readonly nowMs: number; readonly retentionMs: number },
+  { nowMs, retentionMs, formerRetentionMs = Infinity }: Times,
 ): Promise<Stopped | undefined> {
   const { CompleteUntil, LastRuns, GapAccepted } = progress;
   if (CompleteUntil === undefined || (await hasRunBefore(source, CompleteUntil + 1))) return undefined;
@@ -140,6 +151,10 @@ async function findGap(
   if (nowMs - CompleteUntil > retentionMs) {
     const reason = `That is ${spanText(nowMs - CompleteUntil)} ago, and the retention time is ${retention}.`;
     return new Stopped(exits.data, lost, reason, `${goOn} Then export more often, or keep runs longer.`);
+  }
+  if (!GapAccepted && nowMs - CompleteUntil > formerRetentionMs) {
+    const reason = `The retention time was once ${spanText(formerRetentionMs)}, and the cluster has no older run.`;
+    return new Stopped(exits.data, lost, reason, goOn);
   }
   const [last] = LastRuns;
   if (last === undefined || GapAccepted || nowMs - last.EndedAt >= retentionMs || (await exists(source, last)))

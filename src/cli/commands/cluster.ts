@@ -6,7 +6,7 @@ import type { Command } from "@commander-js/extra-typings";
 import { createClient, durationMs, SlctError } from "../../../sdk/client.js";
 import { machineOf, time, whole } from "../input/arguments.js";
 import { bench } from "../bench.js";
-import { isPassing, Unfinished } from "../errors.js";
+import { isPassing, Unfinished, UsageError } from "../errors.js";
 import { confirm } from "../input/input.js";
 import { act, show, type Shell } from "../shell.js";
 import { problemsOf } from "../../../protocol/health.js";
@@ -51,6 +51,8 @@ export function addCluster(program: Command): void {
 
 function addMembers(member: Command): void {
   const change = async ({ client, endpoints, out, signal }: Shell, words: string[], done: "added" | "moved") => {
+    if (words.length > 1 && words[0]?.includes("="))
+      throw new UsageError("members change one at a time", "Give one machine, and then run slct wait --healthy");
     const { id, peer: Peer, api: API } = machineOf(words.join("="), new URL(endpoints[0] ?? "").protocol);
     const options = { signal, timeoutMs: changeMs };
     const response = await (done === "added"

@@ -5,6 +5,8 @@ import type { Command } from "@commander-js/extra-typings";
 import { splitId } from "../../../protocol/frozen/names.js";
 import { holdText, releaseCommand, releaseOutcome, type HoldOut } from "../../../protocol/http/holds.js";
 import { isWorkflowName } from "../../../protocol/names.js";
+import { nearest } from "../../../protocol/near.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { Stopped, UsageError, exits } from "../errors.js";
 import { act, type Shell } from "../shell.js";
 import { visible } from "../output/text.js";
@@ -22,11 +24,23 @@ export function addHolds(program: Command): void {
         const scope = scopeOf(shell, workflow, cluster);
         const holds = await shell.client.hold(scope, { reason, signal: shell.signal });
         await shell.out.done({ Holds: holds }, scope, holdLines(holds.filter(({ Scope }) => Scope === scope)).join());
+        if (workflow !== undefined) await warnIfUnknown(shell, workflow);
       }),
     );
   command("release", "end a hold, such as that of a restore").action(
     act((shell, workflow, { cluster }) => release(shell, scopeOf(shell, workflow, cluster))),
   );
+}
+
+/** A hold may come before the first deployment, so an unknown workflow is no error. */
+async function warnIfUnknown({ client, out, signal }: Shell, workflow: string): Promise<void> {
+  const queues = await client.listQueues({ signal }).catch(ignoring("forbidden"));
+  const types = queues?.Queues.map(({ Type }) => Type) ?? [workflow];
+  if (types.includes(workflow)) return;
+  if ((await client.listStates({ prefix: `${workflow}/`, limit: 1, signal })).States.length > 0) return;
+  const meant = types.find((type) => splitId(type).id === workflow) ?? nearest(workflow, types);
+  const hint = meant === undefined ? "" : ` Did you mean ${meant}?`;
+  out.warn(visible(`slct: ${workflow} has no run and no worker, so this hold has stopped nothing.${hint}`));
 }
 
 async function release({ client, out, signal }: Shell, scope: string): Promise<void> {

@@ -155,8 +155,7 @@ export const options = {
   retentionMs: integer("ms", {
     default: 168 * hourMs,
     ...rangeOf("retentionMs"),
-    about:
-      "how long a `done` or `failed` state is kept. A shorter time also applies to states that have ended, a longer one only to those that end later",
+    about: "how long a `done` or `failed` state is kept. A new time also applies to states that have ended",
   }),
   requestMemoryMs: integer("ms", {
     default: 24 * hourMs,

@@ -418,6 +418,17 @@ describe("gaps", () => {
     expect(await run(believed)).toEqual([]);
   });
 
+  test("a retention time that was shorter in between is noticed, even after an empty export", async () => {
+    const { cluster, run } = stage();
+    const shortened = { formerRetentionMs: hourMs };
+    await run();
+    await cluster.advance("1d");
+    expect(await failureOf(run(shortened))).toMatch(/^65 [^]*The retention time was once 60 min/);
+    await run(shortened, { acceptsGap: true });
+    await cluster.advance("1d");
+    expect(await run(shortened)).toEqual([]);
+  });
+
   test("retention that overtakes an export stops it", async () => {
     const { cluster, begin, run, finish, ids } = stage();
     await run();

@@ -93,6 +93,22 @@ describe("the settings", () => {
     expect(due).toEqual(Array.from({ length: 250 }, () => engine.nowMs + 1000));
   });
 
+  it("delete no ended state while the cluster is held", async () => {
+    const { mesh, engine, duties, pass, kinds } = open(settings, { n2: newestVersion, n3: newestVersion });
+    mesh.elect("n1");
+    duties.onTerm(1);
+    await pass(500);
+    const shorter = { ...(engine.get("m") as Meta).settings, retentionMs: 1000 };
+    await engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: shorter });
+    await engine.submit({ kind: "beginHold", scope: "" });
+    await engine.submit({ kind: "put", id: "ended", digest: "", selects: [] });
+    await pass(5000);
+    expect(kinds()).not.toContain("expire");
+    await engine.submit({ kind: "endHold", scope: "" });
+    await pass(2000);
+    expect(kinds()).toContain("expire");
+  });
+
   it("are left alone by a leader whose own differ", async () => {
     const { mesh, duties, pass, kinds } = open({ ...settings, attemptsMax: 3, retentionMs: 1000 });
     mesh.elect("n1");

@@ -61,6 +61,8 @@ test.each([
   ["chan make jobs many", 64, "whole number"],
   ["events --after x", 64, "whole number"],
   ["member add n2", 64, "not a machine"],
+  ["member add n2=10.0.0.2 n3=10.0.0.3", 64, "one at a time"],
+  ["member move n1=127.0.0.1:1=http://127.0.0.1:2", 73, "n1 runs at"],
   ["member add n2=a:8081", 64, "Write n2=a"],
   ["run start order 12345678901234567891", 64, "in quotes"],
   ["member rm n1", 73, "voter"],

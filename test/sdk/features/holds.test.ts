@@ -114,6 +114,13 @@ test("a poll for all states passes those that are held, and they keep their orde
   expect(await polled()).toEqual(["a/2", "a/1"]);
 });
 
+test("a hold of a workflow that is unknown here says that it has stopped nothing", async () => {
+  cluster.worker({ workflows: [quick("order")], namespace: "shop" });
+  await cluster.newClient({ namespace: "shop" }).start(quick("order"), null);
+  expect(await slct("hold order")).toMatch(/has stopped nothing/);
+  expect(await slct("hold shop:order")).not.toMatch(/has stopped nothing/);
+});
+
 test("a release names the holds that remain, and fails below a wider one", async () => {
   for (const scope of ["", " order", " mail"]) await slct(`hold${scope}`);
   expect(await slct("release mail")).toMatch(/^73 .+ its runs still wait\s+The cluster is held\. .+ --cluster$/);

@@ -6,9 +6,10 @@ import { hasEnded } from "./ends.js";
 import type { ModelState } from "./records.js";
 import type { World } from "./world.js";
 
-/** When the state is looked at again. Undefined if no caller needs it, so that it is removed now. */
+/** When the state is looked at again. Undefined if its time is over and no caller needs it, so that it is removed now. */
 export function nextCheckMs(world: World, state: ModelState): number | undefined {
-  const untilMs = neededUntilMs(world, state, new Set([state.id]));
+  const keptMs = Math.ceil(state.updatedAtMs + (world.settings?.retentionMs ?? 0));
+  const untilMs = Math.max(keptMs, neededUntilMs(world, state, new Set([state.id])));
   const recheckMs = world.nowMs + Math.max(world.settings?.retentionMs ?? 0, 1000);
   return untilMs > world.nowMs ? Math.ceil(Math.min(untilMs, recheckMs)) : undefined;
 }

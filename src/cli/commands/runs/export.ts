@@ -102,6 +102,7 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
     namespace,
     untilMs: until,
     retentionMs: retentionMsOf(flags, headers.get("slct-retention-ms") ?? undefined),
+    formerRetentionMs: Number(headers.get("slct-former-retention-ms") ?? Infinity),
     fileRunsMax: flags.runsPerFile,
     fileBytesMax,
     clock: Date.now,
