@@ -63,7 +63,7 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
   const kinds = () =>
     engine.commands.map((command) => (command.kind === "forget" ? `forget ${command.node}` : command.kind));
   const voters = () => votersOf(raft.configuration);
-  return { mesh, raft, engine, duties, errors, prepared, low, pass, kinds, voters };
+  return { timers, mesh, raft, engine, duties, errors, prepared, low, pass, kinds, voters };
 }
 
 describe("the settings", () => {
@@ -94,14 +94,16 @@ describe("the settings", () => {
   });
 
   it("delete no ended state while the cluster is held", async () => {
-    const { mesh, engine, duties, pass, kinds } = open(settings, { n2: newestVersion, n3: newestVersion });
+    const { timers, mesh, engine, duties, pass, kinds } = open(settings, { n2: newestVersion, n3: newestVersion });
     mesh.elect("n1");
     duties.onTerm(1);
     await pass(500);
-    const shorter = { ...(engine.get("m") as Meta).settings, retentionMs: 1000 };
+    const shorter = { ...(engine.get("m") as Meta).settings, retentionMs: 1000, revision: 9 };
     await engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: shorter });
     await engine.submit({ kind: "beginHold", scope: "" });
     await engine.submit({ kind: "put", id: "ended", digest: "", selects: [] });
+    engine.nowMs += 5000;
+    timers.start();
     await pass(5000);
     expect(kinds()).not.toContain("expire");
     await engine.submit({ kind: "endHold", scope: "" });
