@@ -53,7 +53,7 @@ export const channelRoutes: Rows = {
     responses: { 200: "Channel", 201: "Channel" },
     errors: [...bodyErrors, "exists", "closed"],
     description: [
-      "The status is 201, or 200 if the channel exists with this size. You get 409 `closed` if it is closed, and 409 `exists` if it has another size or has waiters. With `KeepWaiters`, the values of waiting senders fill the buffer. `Owner` needs no lock.",
+      "The status is 200 if the channel exists with this size. You get 409 `closed` if it is closed, and 409 `exists` if it has another size or has waiters. With `KeepWaiters`, the values of waiting senders fill the buffer. `Owner` needs no lock.",
     ],
   },
   "DELETE /channel/{chan}": {

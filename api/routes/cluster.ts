@@ -124,10 +124,10 @@ export const clusterRoutes: Rows = {
     right: "open",
     handler: getHealth,
     summary:
-      "Check that the node's process is alive. The header Slct-Ready says whether it knows a leader and has caught up. Only the leader sends Slct-Leader.",
+      "Check that the node's process is alive. The header Slct-Ready says whether it knows a leader and has caught up.",
     responses: { 200: "Alive" },
     description: [
-      "A change is faster at the leader, because a follower has to forward it. The leader responds to `/healthz` with `Slct-Leader: free`, or with `busy` if it wants no more clients.",
+      "A change is faster at the leader, because a follower has to forward it. Only the leader responds with `Slct-Leader: free`, or with `busy` if it wants no more clients.",
     ],
   },
   "GET /readyz": {

@@ -106,7 +106,7 @@ export const runRoutes: Rows = {
   "POST /run/{id}/tell": {
     right: "names",
     handler: (exchange) => withStateApi(withRight("signal", exchange), tellRun),
-    summary: "Send a signal to a run. With Start, a run that does not exist is started with it.",
+    summary: "Send a signal to a run.",
     parameters: runMutation,
     body: "TellBody",
     bodyRequired: true,
@@ -115,7 +115,7 @@ export const runRoutes: Rows = {
     description: [
       "Above 10,000 unread signals of one name you get 400 `too_many`.",
       "",
-      "`Start` cannot have `Activity`. `Created` says whether this request has started the run, even in the response to a retry.",
+      "`Start` cannot have `Activity`. A retry gets the same `Created`.",
       "",
       "If `IfEnded` replaces a failed run, the new one first gets its unread signals. A run with a failed compensation stays, and responds with 409 `owed`. An event for a debounce or a batch is such a signal with `Start`.",
     ],

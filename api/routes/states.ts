@@ -58,7 +58,7 @@ export const stateRoutes: Rows = {
     tagged: true,
     errors: [...bodyErrors, ...held, ...resolved, "result_not_processed", "select_dropped", "owed", "callback_blocked"],
     description: [
-      'Without `Lock`, the request creates the state. If the ID exists, you get 409 `lock_error` with `reason: "exists"`. With `Lock`, it is a commit (docs/api/reference.md#commit). With `?wait=30&lease=30`, the response is the state with its next result, as from a poll. If the state ends or gets no result in time, you get the usual response.',
+      "docs/api/reference.md#commit has the rules of a commit. With `?wait=30&lease=30`, the response is the state with its next result, as from a poll. If the state ends or gets no result in time, you get the usual response.",
       "",
       "The whole request takes effect, or nothing does. Its fields apply in this order: `Cancel`, `Make`, `Close`, `Journal`, `Own`, the new selects, `Spawn`, `Disown`.",
       "",
@@ -110,7 +110,7 @@ export const stateRoutes: Rows = {
     body: "HolderBody",
     responses: { 200: "StateDeleted" },
     errors: [...bodyErrors, ...held, "owed"],
-    description: ["The request needs the lock or `force=true`. It also deletes the journal."],
+    description: ["The request needs the lock, unless it has `force`."],
   },
   "POST /state/{id}/lock": {
     right: "names",
@@ -203,7 +203,6 @@ export const stateRoutes: Rows = {
     body: "ResumeAllBody",
     responses: { 200: "Resumed" },
     errors: [...bodyErrors, "callback_blocked", "not_ready"],
-    description: ["Without `Reason`, the request resumes only states that were paused after failed attempts."],
   },
   "GET /events": {
     right: "names",

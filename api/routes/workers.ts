@@ -112,7 +112,7 @@ export const workerRoutes: Rows = {
     ],
     responses: { 200: "Tasks" },
     description: [
-      "A worker needs the right to write the prefix of its queue. In a namespace, the queue is `shop:text`.",
+      "A worker needs the right to write the prefix of its queue.",
       "",
       "The poll releases tasks of other activities, which then wait for a quarter of their age, at most 5 s.",
       "",
@@ -199,8 +199,7 @@ export const workerRoutes: Rows = {
   "GET /queues": {
     right: "names",
     handler: inspect("queues"),
-    summary:
-      "Count the pending runs, the running runs and the workers of each type. Backlog is the sum of these runs, for autoscalers.",
+    summary: "Count the pending runs, the running runs and the workers of each type.",
     parameters: ["prefix", "types", ...read],
     responses: { 200: "Queues" },
     description: [

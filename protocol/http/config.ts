@@ -97,7 +97,7 @@ export interface ConfigOut {
   readonly EarlierValuesTo: readonly string[];
 }
 
-/** The settings to change. The others stay. */
+/** The settings to change. Those that you leave out stay. */
 export interface ConfigBody extends Partial<SettingsOut> {
   /** `copy`: the cluster copies the large values that the new store lacks. `abandon`: it gives them up. Default: the change is refused if the store lacks one. */
   readonly MissingValues?: "copy" | "abandon";
@@ -123,7 +123,7 @@ export interface DeletesOut {
   /** The snapshots of the continuous backup, with the log between them. */
   readonly Snapshots?: {
     readonly Count: number;
-    /** The earliest time that a restore reaches now, and afterwards. */
+    /** The earliest time that a restore reaches now. `Earliest` is that time after the change. */
     readonly EarliestBefore: number;
     readonly Earliest: number;
   };

@@ -142,7 +142,6 @@ export interface ChangeOut {
 /** The last changes of a state, the newest first. */
 export interface HistoryOut {
   readonly ID: string;
-  /** The newest change is first. */
   readonly Changes: readonly ChangeOut[];
   /** The number of changes, including those that are no longer kept. */
   readonly Total: number;
@@ -211,7 +210,7 @@ export interface GroupOut {
   readonly Partners: readonly PartnerOut[];
 }
 
-/** The groups of one page of waiting states. Add up all pages for the totals. */
+/** The groups of one page of waiting states. */
 export interface GroupsOut {
   readonly Groups: readonly GroupOut[];
   readonly Complete: boolean;
@@ -278,9 +277,7 @@ export interface TokenOut {
   /** The prefixes that the token may read. The empty prefix stands for all names. */
   readonly Read: readonly string[];
   readonly Write: readonly string[];
-  /** Prefixes of the right `start`, if the token has it. */
   readonly Start?: readonly string[];
-  /** Prefixes of the right `signal`, if the token has it. */
   readonly Signal?: readonly string[];
   readonly Metrics: boolean;
   readonly Admin: boolean;

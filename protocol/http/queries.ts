@@ -17,7 +17,7 @@ export interface FoundRunOut extends RunSummaryOut {
   readonly Columns?: { readonly [column: string]: Json };
 }
 
-/** A page of the runs that match a query. It can be short or empty although `Cursor` is not null. */
+/** A page of the runs that match a query. */
 export interface FoundRunsOut {
   readonly Runs: readonly FoundRunOut[];
   readonly Cursor: string | null;
@@ -32,7 +32,7 @@ export interface RunGroupOut {
   readonly Count: number;
 }
 
-/** The counts of the runs that one request has read. Add the pages until `Cursor` is null. */
+/** The counts of the runs that one request has read. */
 export interface RunCountOut {
   /** The sum of all groups. */
   readonly Count: number;

@@ -326,7 +326,7 @@ export interface KeysBody {
   readonly Input: string;
 }
 
-/** Missing fields stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
+/** A change of a state. Missing fields stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
 export interface PatchBody extends ExtrasBody, ContentBody {
   readonly Add?: readonly SelectBody[] | null | undefined;
   /**
@@ -379,7 +379,7 @@ export interface ResumeAllBody extends ResumeBody {
   readonly URI?: string | null | undefined;
   /** Only states whose LastError contains this. */
   readonly Error?: string | null | undefined;
-  /** Only states with this PausedReason; default: those that failed. */
+  /** Only states with this PausedReason; default: those that were paused after failed attempts. */
   readonly Reason?: string | null | undefined;
   /** States to resume at most, 1–1000; default 100. */
   readonly Limit?: number | null | undefined;

@@ -21,7 +21,6 @@ export type Status = "waiting" | "pending" | "running" | "done" | "failed" | "pa
 
 /** The result of a select. */
 export interface ResultOut {
-  /** The ID of the select. */
   readonly Select: string;
   /** The position of the case that was chosen. */
   readonly Case: number;
@@ -188,7 +187,7 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly Unread?: readonly ResultOut[];
 }
 
-/** A page of the journal of a state. It was the last one if `From` and its entries reach `JournalLength`. */
+/** A page of the journal of a state. */
 export interface JournalOut {
   readonly ID: string;
   readonly From: number;
@@ -222,7 +221,7 @@ export interface MinuteOut {
 }
 
 /**
- * A page of states. `Cursor` asks for the next page, and is `null` if there is none.
+ * A page of states.
  * @jsonFirst States Cursor
  */
 export interface StatesOut extends Partial<CountsOut> {
@@ -288,7 +287,7 @@ export interface ChannelsDeletedOut {
   readonly Cursor: string | null;
 }
 
-/** A page of channels. `Cursor` asks for the next page, and is `null` if there is none. */
+/** A page of channels. */
 export interface ChannelsOut {
   readonly Channels: readonly ChannelOut[];
   readonly Cursor: string | null;

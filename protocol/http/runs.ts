@@ -63,14 +63,13 @@ export const problemCodes = [
 export interface RunProblemOut {
   /** @jsonType string */
   readonly Code: (typeof problemCodes)[number];
-  /** One or two sentences for people. */
   readonly Message: string;
   readonly Since: number;
   /** The step that is retried, that has stalled or whose result is too large, the operation at which the code has changed, or the wait that is stuck. */
   readonly Op?: string;
   /** When the next attempt of the step is due. */
   readonly NextAt?: number;
-  /** The number of the next or running attempt, and that of the last one if the step has a limit. */
+  /** The number of the next or running attempt. `AttemptsMax` is that of the last one, if the step has a limit. */
   readonly Attempt?: number;
   readonly AttemptsMax?: number;
 }
@@ -83,7 +82,6 @@ export interface LimitWaitOut {
   readonly Kind: LimitKind;
   /** A fingerprint if the run has not kept its key, or a codec hides it. `setLimit` takes both. */
   readonly Key?: string;
-  /** One sentence for people. */
   readonly Message: string;
   /** The value that applies, such as `5` or `100/15m`. */
   readonly Value?: string;
@@ -157,7 +155,7 @@ export interface RunOut extends RunSummaryOut {
   readonly Now: readonly RecordOut[];
 }
 
-/** A page of runs. A page can be short or empty although `Cursor` is not null. */
+/** A page of runs. */
 export interface RunsOut {
   readonly Runs: readonly RunSummaryOut[];
   readonly Cursor: string | null;
@@ -237,7 +235,6 @@ export interface RecordOut {
   readonly Worker?: string;
   /** The earliest timer of a wait, or the next attempt of a step. */
   readonly DueAt?: number;
-  /** The cases of a wait. */
   readonly Cases?: readonly RecordCaseOut[];
   /** The position of the case that has won. */
   readonly Case?: number;
@@ -266,7 +263,6 @@ export interface RecordOut {
   readonly Past?: true;
   /** For a running loop, the number of its iteration, from 0. */
   readonly Iteration?: number;
-  /** The counts of a map. */
   readonly Items?: ItemsOut;
   /**
    * The problem of the run is here.
@@ -317,7 +313,6 @@ export interface TimelineOut {
   }[];
   /** What the run has not kept. */
   readonly Missing?: readonly ("times" | "steps")[];
-  /** The `Version` of the run. */
   readonly Version: number;
   readonly Cursor: string | null;
 }
@@ -384,7 +379,6 @@ export const noForce =
 /** The reply to a request. */
 export interface AnsweredOut {
   readonly ID: string;
-  /** The name of the request. */
   readonly Name: string;
   /** What the code has given to `reply`. */
   readonly Data: Json;
@@ -499,7 +493,7 @@ export interface WorkerOut {
   readonly Name: string;
   readonly LastPollAt: number;
   /**
-   * The worker waits for work or holds a run now, or has polled within the last seconds. Otherwise it seems to be gone.
+   * False if the worker seems to be gone.
    */
   readonly Active: boolean;
   /** `Serves` has the versions of a workflow, or the activities of a queue. */
@@ -556,7 +550,7 @@ export interface TaskOut {
   /** How long the lease lasts from now, for a worker whose clock differs. */
   readonly LeaseMs: number;
   /**
-   * The time for this attempt, and the longest time between two of its heartbeats.
+   * The time for this attempt. `HeartbeatMs` is the longest time between two of its heartbeats.
    * @jsonType number
    */
   readonly TimeoutMs?: number;

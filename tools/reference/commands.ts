@@ -7,7 +7,7 @@ import { examplesOf } from "../../src/cli/help/examples.js";
 import { generalNotes, notes, sharedNotes } from "../../src/cli/help/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
 import { code } from "./markdown.js";
-import { markdownOf, tableOf } from "./plain-text.js";
+import { markdownOf, tableOf, withLinks } from "./plain-text.js";
 
 export interface Listed {
   /** The words of the command, such as `slct run start`. */
@@ -42,7 +42,7 @@ export function commandsPage(): string {
   const shared = repeated
     .filter((one) => repeated.find(({ name }) => name === one.name) === one)
     .map(({ line }) => line);
-  return [
+  const page = [
     "# Commands",
     "",
     "This page lists every command of `slct`, and is generated from `slct COMMAND --help`. [The command](../cli.md) is the introduction. The flags of a node are in [configuration](../configuration.md).",
@@ -61,7 +61,8 @@ export function commandsPage(): string {
     ...Object.entries(sharedNotes).flatMap(([title, note]) => [`### ${title}`, "", markdownOf(note), ""]),
     ...exitCodes(),
     ...commands.flatMap((one) => sectionOf(one, shared)),
-  ].join("\n");
+  ];
+  return withLinks(page.join("\n"));
 }
 
 function exitCodes(): string[] {

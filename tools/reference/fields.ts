@@ -20,7 +20,8 @@ export function fieldsList(schema: Schema, sections: Sections): string[] {
   const own = Object.entries(schema.properties ?? {}).filter(
     ([name]) => !bases.some(([, base]) => base.properties?.[name]),
   );
-  const rows = own.map(([name, field]) => ({
+  const [forSdks, forUsers] = [own.filter(isForSdks), own.filter((field) => !isForSdks(field))];
+  const rows = forUsers.map(([name, field]) => ({
     title: code(name) + (schema.required?.includes(name) ? "" : "?"),
     type: typeOf(field),
     meaning: meaningOf(field),
@@ -30,7 +31,7 @@ export function fieldsList(schema: Schema, sections: Sections): string[] {
   const lines = [...alike.values()].flatMap((group) =>
     group.slice(0, 1).flatMap(({ type, meaning, nested }) => {
       const titles = group.map(({ title }) => title).join(", ");
-      const line = `- ${titles}${type === "string" ? "" : ` (${type})`}${meaning && `: ${meaning}`}`;
+      const line = `- ${titles}${type === "string" || type === "" ? "" : ` (${type})`}${meaning && `: ${meaning}`}`;
       return [line, ...nested.map((inner) => `  ${inner}`)];
     }),
   );
@@ -39,7 +40,15 @@ export function fieldsList(schema: Schema, sections: Sections): string[] {
     return `- The fields of ${linkTo(name)}${isOptional ? ", which can be missing" : ""}`;
   });
   const parts = alternativesOf(schema).filter((part) => shapeOf(part) === undefined);
-  return [...inherited, ...lines, ...parts.flatMap((part) => fieldsList(part, sections))];
+  return [
+    ...inherited,
+    ...lines,
+    ...(forSdks.length === 0 ? [] : [`- For SDKs: ${forSdks.map(([name]) => code(name)).join(", ")}`]),
+    ...parts
+      .map((part) => fieldsList(part, sections))
+      .filter((list) => list.length > 0)
+      .flatMap((list, n) => (n === 0 ? list : ["", "Or:", "", ...list])),
+  ];
 }
 
 /** The names of the schemas to which this one refers. */
@@ -60,18 +69,26 @@ export function typeOf(schema: Schema): string {
 }
 
 export function plainTypeOf(schema: Schema): string {
-  if (schema.items !== undefined) return `${typeOf(schema.items).replace(/.* or .*/, "($&)")}[]`;
+  if (schema.items !== undefined) return `${typeOf(schema.items).replace(/.*( or |, ).*/, "($&)")}[]`;
   const values = schema.enum ?? (schema.const === undefined ? undefined : [schema.const]);
   if (values !== undefined) return values.flatMap((one) => (one === null ? [] : code(String(one)))).join(", ");
   const types = new Set(schema.anyOf?.map(typeOf) ?? [schema.type ?? "JSON"].flat());
   return [...types].filter((type) => type !== "null" && type !== "").join(" or ");
 }
 
+/** The page only names the fields that users do not send. /openapi.json describes them. */
+function isForSdks([, { description = "" }]: Section): boolean {
+  return /^(For SDKs|Only for runs): /.test(description);
+}
+
 /** Leaves out what the type of the field says already. */
 function meaningOf(field: Schema): string {
   const { description = "" } = field;
   if (description === shapes[shapeOf(field) ?? ""]?.description) return "";
-  return markdownOf(description.replace(/^Any JSON\.\s*/, "")).replaceAll("\n", " ");
+  return markdownOf(description.replace(/^Any JSON[.:;]\s*(.?)/, (_, first: string) => first.toUpperCase())).replaceAll(
+    "\n",
+    " ",
+  );
 }
 
 function shapeOf({ enum: values, properties }: Schema): string | undefined {

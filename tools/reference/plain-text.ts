@@ -13,6 +13,11 @@ export function markdownOf(text: string): string {
     .join("`");
 }
 
+/** Turns each path such as `docs/backup.md#restore` into a link, for a page in docs/reference/. */
+export function withLinks(page: string): string {
+  return page.replace(/docs\/([\w/-]+\.md)(#[\w-]+)?/g, "[$1](../$1$2)");
+}
+
 /** A table and an empty line, or nothing if there are no rows. */
 export function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
   return rows.length === 0 ? [] : [table(head, rows), ""];

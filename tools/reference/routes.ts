@@ -8,7 +8,7 @@ import { fieldsList, linkTo, plainTypeOf, referencesIn, typeOf, type Sections } 
 import { code } from "./markdown.js";
 import { commonRules } from "./openapi/common-rules.js";
 import { tagOf } from "./openapi/document.js";
-import { markdownOf } from "./plain-text.js";
+import { markdownOf, withLinks } from "./plain-text.js";
 import { schemas, shapes, type Schema } from "./shapes.js";
 
 type ParameterKey = keyof typeof parameters;
@@ -46,7 +46,7 @@ export function routesPage(): string {
     "# Routes",
     "This page has every route of the HTTP API, and is generated from `GET /openapi.json`. " +
       "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../api/reference.md), and the codes in [HTTP errors](../api/errors.md). " +
-      "A field with `?` can be missing, and a field or parameter without a type is a string. A request that succeeds gets 200, unless its route names other statuses.",
+      "A field with `?` can be missing, and a field or parameter without a type is a string. The fields for SDKs are described only in `/openapi.json`. A request that succeeds gets 200, unless its route names other statuses.",
     [...byTag.keys(), "Schemas"].map(linkTo).join(" · "),
     "## Rules of all routes",
     "These rules add to [the main ones](../api/reference.md#rules-of-all-routes).",
@@ -77,16 +77,16 @@ function isRepeated<T>(one: T, position: number, all: readonly T[]): boolean {
 function routeOf(route: string, row: Row): string[] {
   const listed = (row.parameters ?? []).filter((key) => !implied.includes(key));
   const named = listed.filter((key) => common.includes(key) && parameters[key].in !== "path");
+  const own = listed.filter((key) => !common.includes(key));
   const statuses = [...Object.keys(row.responses), ...(row.noContent === undefined ? [] : ["204"])].join(" or ");
   return [
     `### ${code(route)}`,
     markdownOf(row.summary),
     row.description?.join("\n") ?? "",
-    named.length === 0 ? "" : `**[Parameters](#common-parameters):** ${named.map(nameOf).join(", ")}`,
-    listed
-      .filter((key) => !common.includes(key))
-      .map(lineOf)
-      .join("\n"),
+    named.length + own.length === 0
+      ? ""
+      : `**[Parameters](#common-parameters):** ${named.map(nameOf).join(", ")}`.trim(),
+    own.map(lineOf).join("\n"),
     ...(row.body === undefined ? [] : partOf("Body", row.body)),
     statuses === "200" ? "" : `**Status:** ${statuses}`,
     ...responsesOf(row).flatMap((name) => partOf("Response", name)),
@@ -114,7 +114,10 @@ function partOf(title: string, name: string): string[] {
 
 function schemaOf(schema: Schema): string[] {
   const type = schema.properties === undefined ? `The type is ${plainTypeOf(schema)}.` : "";
-  return [schema.description ?? "", type, fieldsList(schema, sections).join("\n")];
+  const { description = "" } = schema;
+  // Without a label, Markdown would join a list of rules and that of the fields.
+  const label = description.includes("\n") ? "**Fields:**" : "";
+  return [description, type, label, fieldsList(schema, sections).join("\n")];
 }
 
 function nameOf(key: ParameterKey): string {

@@ -47,7 +47,7 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
     "For the folder of an embedded node, the command opens no browser. It prints a link that signs you in until the node restarts, and keeps the node running until Ctrl-C.",
   ],
   "slct run start": [
-    "If a run with this --id exists, the command says so and exits with 0, even if that run has another input. If the command gets no response, it prints the key to repeat it with.",
+    "If a run with this --id exists, the exit code is 0 for the same input, and 73 for another one. If the command gets no response, it prints the key to repeat it with.",
     "With --file, the input can be a large value if the nodes have a store.",
   ],
   "slct run tell": [byFilter],
