@@ -362,9 +362,7 @@ export interface RunContext {
    */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
   /**
-   * Waits for a permit of each of 1 to 16 limits, and gets all or none. The run holds the permit until {@link free}, or
-   * until the run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster
-   * version 3.
+   * Waits for a permit of each of 1 to 16 limits, and gets all or none. It needs cluster version 3.
    * ```ts
    * const permit = await p.take("db", { limit: "tokens", weight: 800 });
    * ```

@@ -107,7 +107,7 @@ function branching(scope: Scope, instance: Instance) {
     const { op, is } = instance.name(scope, { kind }, { given });
     const own = newScope(op, part.newBranch(), scope);
     if (kind === "go" && run.phase.is === "compensating") instance.unawaited.branches.push(op);
-    // A branch must not begin the work that the code around it would be told to leave.
+    // If the code around a branch is cancelled and has not learned that yet, the branch must not begin new work.
     const isUntold = kind === "go" && part.isUntold(outer) && !hasQuirk(run, "toldBranches");
     if (isUntold) own.branch.knowsOfEnd = false;
     const isLate = part.reason !== undefined && !isUntold;

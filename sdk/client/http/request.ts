@@ -145,7 +145,7 @@ export function legOf(wait: Duration | undefined): number | undefined {
   return wait === undefined ? undefined : Math.min(limitMs(wait), legMs);
 }
 
-/** The result of a leg that has ended early, because its node stops. */
+/** The result of a *leg*, which is one request of a long wait, if it has ended early because its node stops. */
 const cutShort = Symbol("cut short");
 
 /** Turns the error `not_ready` of a leg into its result for {@link inLegs}. @throws all other errors */

@@ -62,8 +62,8 @@ export interface TransportOptions {
   readonly token?: string;
   /**
    * A file with the token in its first line, in place of `token`. The client reads it again within a second when it
-   * changes, so a rotation needs no restart. Default: the environment variable `SLCT_TOKEN_FILE`, which counts more than
-   * `SLCT_TOKEN`.
+   * changes, so a rotation needs no restart. If it is empty or missing later, the last token stays. Default: the
+   * environment variable `SLCT_TOKEN_FILE`, which counts more than `SLCT_TOKEN`.
    */
   readonly tokenFile?: string;
   /**

@@ -1,6 +1,6 @@
 /**
- * Executes runs/requests/ in the client, for the runs that a codec hides from the nodes. No other file of the client may
- * import that folder.
+ * Executes the verbs of runs, such as `tell` and `retry`, in the client, for the runs that a codec hides from the
+ * nodes. It uses the code of the nodes in runs/requests/, which no other file of the client may import.
  *
  * A verb then takes several requests about states and channels, and each gets a Request-Id of its own. As in a node, it
  * gets the references of large values, and not the values.

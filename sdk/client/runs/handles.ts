@@ -71,8 +71,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
   tell<T>(name: Channel<T, unknown>, value: T, options?: TellOptions): Promise<void>;
   /**
    * Sends a request to `p.request(name)`, and waits for the reply.
-   * @throws Failure if the code refuses it; SlctError `not_ready` if the run has not taken it, and never will; `timeout` if the
-   *   run has taken it: repeat it with the same `requestId`; `invalid_value`, `unanswered`, `ended`, `not_found`
+   * @throws Failure if the code refuses it; SlctError `not_ready` if the run has not taken it, and never will;
+   *   `timeout` if the run has taken it; `invalid_value`, `unanswered`, `ended`, `not_found`
    * @see docs/sdk/waiting.md#requests
    */
   ask<K extends keyof D["requests"] & string>(

@@ -1,6 +1,6 @@
 /**
- * The requests about the history of a chat, and about the stored form of its turns. runs/format/values/history.ts has the
- * format.
+ * The requests about the history of a chat, and about the stored form of its turns. A *history* is a channel that has
+ * each message of the chat once, and the input of a turn is a *link* to its entries.
  */
 import type { BufferOut } from "../../../protocol/http/responses.js";
 import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../../runs/format/values/history.js";

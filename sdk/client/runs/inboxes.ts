@@ -90,7 +90,7 @@ function largerOf(id: string, input: Json, { inbox, storedSignal }: Message) {
   return { what: `the signal ${inbox}`, value: storedSignal.value };
 }
 
-/** The verbs `tell` and `ask` of a handle. handles.ts describes them. */
+/** Implements the methods `tell` and `ask` of a `RunHandle`. */
 export function inboxVerbs(access: Access) {
   return {
     async tell<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: TellOptions = {}): Promise<void> {
@@ -150,7 +150,7 @@ async function replyTo(
 
 export function startWithSignal(access: Access) {
   return {
-    /** handles.ts has the signatures that users see. */
+    /** Implements `client.startAndTell`. The client wraps the result in a handle. */
     async startAndTell<Input, Output = Json, T = Json>(
       workflow: DefinitionRef<Input, Output> | string,
       input: Input,

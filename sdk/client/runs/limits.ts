@@ -45,8 +45,7 @@ export function limitCalls(access: Access) {
     },
 
     /**
-     * Changes a declared limit at once, including for runs that wait. The value stays until a deployment changes the
-     * value in the code. 0 stays even then.
+     * Changes a declared limit at once, including for runs that wait.
      * @param name a workflow, `queue:activity`, or the name of a shared limit or of a limit for takes
      * @throws SlctError `not_found`, `bad_request`; `too_many` if 100 keys have a value of their own
      * @see docs/sdk/limits.md#change-a-limit

@@ -75,7 +75,7 @@ export interface ResetOptions extends RepairOptions {
 export type Settlement =
   { readonly value: unknown; readonly error?: never } | { readonly error: string | Error; readonly value?: never };
 
-/** The verbs `retry`, `settle`, `reset` and `resume` of a handle. handles.ts describes them. */
+/** Implements the methods `retry`, `settle`, `reset` and `resume` of a `RunHandle`. */
 export function repairVerbs(access: Access) {
   const warned = (done: RetryOut | undefined) => {
     for (const warning of done?.Warnings ?? []) access.warn(warning);

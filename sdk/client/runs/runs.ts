@@ -148,7 +148,7 @@ export function runCalls(access: Access) {
   return { ...reads(access), ...lists(access), ...roster(access), ...changes(access), ...forks(access) };
 }
 
-/** The verbs `get` and `terminate` of a handle. handles.ts describes them. */
+/** Implements the methods `get` and `terminate` of a `RunHandle`. */
 export function runVerbs(access: Access) {
   const { requester, codecs } = access;
   return {
@@ -218,8 +218,8 @@ function lists(access: Access) {
   };
   return {
     /**
-     * Lists one page of runs. With `where` or `codeVersion`, a page can be empty and still have a `Cursor`, and
-     * `counts` may stop after 10,000 runs.
+     * Lists one page of runs. With `where` or `codeVersion`, a page can be empty and still have a `Cursor`. With
+     * `codeVersion`, `counts` reads at most 10,000 runs.
      * @see docs/sdk/debugging.md#find-runs
      */
     async listRuns(options: ListRunsOptions = {}): Promise<RunList> {
@@ -237,7 +237,7 @@ function lists(access: Access) {
     },
 
     /**
-     * Counts the runs that pass a filter, and groups them by the values of `by`. It reads all pages, so the count is whole.
+     * Counts the runs that pass a filter, and groups them by the values of `by`.
      * @throws SlctError `bad_request` for a mistake in a query, with its `Position` in `details`; `too_many` above
      *   1,000 groups
      */
@@ -308,9 +308,7 @@ function changes(access: Access) {
 
     /**
      * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
-     * If it is interrupted, repeat it with the same `requestId`: it changes each run once, if it is repeated within a
-     * day. Add the last `Cursor` of `onProgress` as `cursor`, and it skips the finished pages, and still leaves out the
-     * runs that were started since.
+     * If it is interrupted, repeat it with the same `requestId`.
      * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
      *   empty; `plan_changed`
      * @see docs/sdk/failed-runs.md#many-runs
@@ -325,7 +323,7 @@ function changes(access: Access) {
 
 function forks(access: Access) {
   return {
-    /** handles.ts has the signature that users see. */
+    /** Implements `client.fork`. The client wraps the result in a handle. */
     async fork<Output>(
       run: string | Pick<Started<Output>, "id" | "~output">,
       given: ForkOptions = {},
@@ -344,7 +342,7 @@ function forks(access: Access) {
 
     /**
      * Tells what `fork` would repeat, and starts nothing.
-     * @throws SlctError the errors of `fork`
+     * @throws the errors of `fork`
      */
     async previewFork(run: RunRef, given: ForkOptions = {}): Promise<RetryOut> {
       const { how, body, options } = splitFork(access, given);

@@ -42,7 +42,7 @@ export interface StartOptions extends RunOptions {
   readonly callback?: string;
   /**
    * A value that identifies this start, such as the body of your HTTP request. If the run was started with another one,
-   * the call throws `exists`. Default: the input. Give it if the inputs of repeated starts differ on purpose.
+   * the call throws `exists`. Default: the input.
    */
   readonly request?: Json;
   /** Aborts the call. The run may have started anyway. */
@@ -56,7 +56,7 @@ export interface Starting extends Pick<StartOptions, "ifEnded" | "callback"> {
 }
 
 export function startCalls(access: Access) {
-  /** handles.ts has the signatures that users see. */
+  /** Implements `client.start`. The client wraps the result in a handle. */
   async function start<Input, Output>(
     given: (DefinitionRef<Input, Output> & MessageRef) | string,
     input?: Input,

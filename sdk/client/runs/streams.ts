@@ -1,5 +1,6 @@
 /**
- * Reads what the steps of a run publish. runs/format/values/streams.ts has the format.
+ * Reads what the steps of a run publish. The values are stored in batches, and each batch is the value of a closed
+ * channel.
  */
 import { runPath } from "../../../protocol/http/paths.js";
 import type { Json } from "../../../protocol/http/responses.js";

@@ -58,7 +58,7 @@ export function workflowCalls(access: Access) {
   return { ...startCalls(access), ...promises(access), ...startWithSignal(access), ...streamCalls(access) };
 }
 
-/** The verbs `result`, `cancel` and `vars` of a handle. handles.ts describes them. */
+/** Implements the methods `result`, `cancel` and `vars` of a `RunHandle`. */
 export function endVerbs(access: Access) {
   const { calls, codecs, clock, interceptors } = access;
   return {
@@ -104,7 +104,7 @@ export function endVerbs(access: Access) {
   };
 }
 
-/** Keeps the call of a channel from storing a value a second time. */
+/** Marks a value that is in its stored form already, so that a send or a close does not convert it again. */
 function asItIs(stored: object): Json {
   return fromStored(stored as Json, passing);
 }

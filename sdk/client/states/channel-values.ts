@@ -9,7 +9,7 @@ import type { Codecs } from "../../values/codecs/codec.js";
 import { decodeValues, encodeSent } from "../../values/codecs/encoded-values.js";
 import { SlctError } from "../../values/errors.js";
 
-/** A send is encoded once, so that all legs of a long wait have the same body. */
+/** A send is encoded once, so that all requests of a long wait have the same body. */
 export async function encodeCases(codecs: Codecs, cases: readonly Case<unknown>[]): Promise<readonly Case<unknown>[]> {
   if (codecs.length === 0) return cases;
   const encodeCase = async (one: Case<unknown>): Promise<Case<unknown>> => {

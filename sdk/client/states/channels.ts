@@ -182,7 +182,7 @@ function channelRecords(requester: Requester) {
     /** Reads the buffer, values and waiters of a channel. @throws SlctError `not_found` if the channel is not in use */
     getChannel,
 
-    /** Lists one page of channels. Pass its `Cursor` as `cursor` to get the next page. */
+    /** Lists one page of channels. */
     listChannels,
 
     /** Lists all channels, page by page. */

@@ -280,8 +280,7 @@ function stateReads(requester: Requester) {
 
   return {
     /**
-     * Reads a state with its journal. With `wait`, it waits for `until` or `after`. When that time is over, it returns
-     * the state as it is.
+     * Reads a state with its journal. When `wait` is over, it returns the state as it is.
      * @throws SlctError `not_found`
      */
     getState,
@@ -294,7 +293,7 @@ function stateReads(requester: Requester) {
       return (await requester.send("GET", statePath(id), options).catch(ignoring("not_found"))) !== undefined;
     },
 
-    /** Lists one page of states. Pass its `Cursor` as `cursor` to get the next page. */
+    /** Lists one page of states. */
     listStates,
 
     /** Counts states by status. */

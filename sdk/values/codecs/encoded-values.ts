@@ -1,5 +1,6 @@
 /**
- * Encodes the user's values in what leaves a program, and decodes them in what arrives. protocol/encoded-values.ts has the forms.
+ * Encodes the user's values in what leaves a program, and decodes them in what arrives. The fields around them stay
+ * readable, because nodes and hosts need those.
  */
 import type { Json } from "../../../protocol/http/responses.js";
 import {

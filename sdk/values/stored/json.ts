@@ -1,6 +1,6 @@
 /**
- * Stores the values of programs, and restores them. What is read equals what was written, or the write is refused.
- * walk.ts and revive.ts have the rules.
+ * Stores the values of programs, and restores them. What is read equals what was written, or the write is refused. A
+ * value that JSON lacks, such as a `Date`, is stored as a *form*: an object with the key `$slct`.
  */
 import { withDates } from "../../../migrations/runs/values.js";
 import type { EncodedValue } from "../../../protocol/encoded-values.js";

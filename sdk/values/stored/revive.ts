@@ -1,5 +1,6 @@
 /**
- * Makes a new value from stored JSON and its forms. It is the way back from walk.ts.
+ * Makes a new value from stored JSON. A *form* in it, which is an object with the key `$slct`, becomes the value that
+ * it stands for, such as a `Date`.
  *
  * A form that is unknown here, or malformed, is read as its `value`.
  */

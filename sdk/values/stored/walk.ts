@@ -1,6 +1,6 @@
 /**
- * The one walk through a value: it makes the JSON with its forms, refuses what would not come back, and measures.
- * revive.ts is the way back, and protocol/forms.ts has the forms.
+ * The one walk through a value: it makes the JSON, refuses what would not come back, and measures. A part that JSON
+ * lacks, such as a `Date`, becomes a *form*: an object with the key `$slct`.
  *
  * As in JSON, an object loses its methods and its fields that are `undefined`, and `toJSON` is called.
  */

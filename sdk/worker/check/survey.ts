@@ -243,7 +243,7 @@ export const planningTypes: readonly string[] = [scheduleName, queuedName];
 
 type Target = Pick<AnyDefinition, "name" | "version" | "task">;
 
-/** The carries of library/schedules/scheduler.ts and library/windows.ts. */
+/** The fields of the loop state in which a schedule or a window names the workflow that it will start. */
 interface Planning {
   readonly plan?: { readonly process: Target };
   readonly rule?: { readonly quietMs?: unknown; readonly target?: Target } | null;

@@ -125,7 +125,10 @@ export async function activate(state: StateOut, lease: LeaseHandle, runtime: Run
   await activation?.run(skewMs);
 }
 
-/** @throws the refusal of the rewind, unless an interruption ends the run */
+/**
+ * Completes a repair that has sent the run back (a rewind).
+ * @throws the refusal of that repair, unless a cancellation or a timeout ends the run
+ */
 async function rewind(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const misfit = data.threw && (await misfitAfterBug({ state, data, lease, runtime }));
   if (misfit) throw misfit;
@@ -194,7 +197,7 @@ class Activation {
   #runner: Runner;
   /** Running steps by operation, the oldest first. */
   readonly #steps = new Map<string, AbortController>();
-  /** For each held step that runs: the function that takes its time limit back. */
+  /** For each aborted step that the run still waits for: the function that cancels its time limit. */
   readonly #limits = new Map<string, () => void>();
   /** Attempts whose end is not stored, by operation. */
   readonly #begun = new Map<string, DueStep>();
@@ -202,7 +205,7 @@ class Activation {
   readonly #ended: string[] = [];
   /** The labels as they are stored. */
   #labels: Labels;
-  /** What the session was told last. */
+  /** Whether the run offers at shared channels, as last reported to the session. */
   #hasOffers = false;
 
   constructor(
@@ -308,7 +311,10 @@ class Activation {
     return this.#pacer.isDue || this.#notices.isDue;
   }
 
-  /** No commit stores the turn in which the code has broken, so that turn aborts no step. */
+  /**
+   * Aborts the steps that the code has given up. No commit stores a turn in which the code has broken, so such a turn
+   * aborts no step.
+   */
   #abortInterrupted(): void {
     if (brokenBy(this.#runner.run)) return;
     for (const step of takeAborted(this.#runner.run)) {
@@ -317,7 +323,10 @@ class Activation {
     }
   }
 
-  /** A loser that ignores its signal must keep neither the lease nor the compensations waiting. */
+  /**
+   * Limits the wait for an aborted step. A step that has lost a select and ignores its signal must block neither the
+   * end of the lease nor the compensations.
+   */
   #limitHeld({ op, aborted }: OpenStep): void {
     const span = { t: Math.round(this.#runtime.clock.now()), ms: finishMsMax };
     const end = { op, result: { thrown: aborted }, span, report: () => this.#lease.subject };
@@ -366,12 +375,16 @@ class Activation {
     }
   }
 
-  /** Takes the ends of steps that have arrived while a commit was under way, so that the rescue has them. */
+  /**
+   * Takes the ends of steps that have arrived during a commit, so that they are saved before the worker leaves the run.
+   */
   async #takeEnded(): Promise<void> {
     for (let event; (event = this.#lease.ready(() => true));) if ("op" in event) await this.#takeUnseen(event);
   }
 
-  /** The code cannot pass on the interruption of its run, so the worker aborts the steps that it would abort. */
+  /**
+   * Broken code cannot react to a cancellation or a timeout of its run, so the worker aborts the steps in its place.
+   */
   #abortIfInterrupted(): void {
     const { run } = this.#runner;
     if (!run.unstored.results.some(({ Select }) => Select === cancelSelect)) return;
@@ -392,7 +405,10 @@ class Activation {
     report(!hasOutcome, this.#runner);
   }
 
-  /** The attempts that still run count as lost in this commit. The next one replaces it. */
+  /**
+   * Stores the steps that have ended since the code broke. Attempts that still run count as lost, until the next commit
+   * corrects that.
+   */
   async #checkpointBroken(error: SlctError): Promise<void> {
     this.#pacer.taken();
     const outgoing = this.#outbox.outgoing(this.#state.ID, (op) => (this.#steps.has(op) ? "running" : "waiting"));
@@ -416,7 +432,7 @@ class Activation {
   async #endIfInterrupted(error: SlctError, misfit: Misfit | undefined): Promise<boolean> {
     const { run } = this.#runner;
     const state = this.#state;
-    // A run that does not fit a new version stays in its own.
+    // A run that does not fit a new version ends with the data of its old version.
     const wreck = moveOf(run)
       ? await storedWreck(state, this.#data, this.#lease, this.#runtime)
       : wreckOf(run, this.#lossBy(error));
@@ -492,7 +508,8 @@ class Activation {
     // code has asked for before that begins all the same.
     const isWanted = (one: Arrival) => {
       if (isOver(runner.run)) return false;
-      // No step may begin while the code is ahead, because it may have forgotten that step by then.
+      // A host may have sent results to the code before the run has got them. No step may begin until the run has
+      // caught up, because the code may have forgotten that step by then.
       if (runner.instance.remote?.isAhead) return true;
       if (this.#outbox.isFull) return false;
       if (typeof one === "function") return true;

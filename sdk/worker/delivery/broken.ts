@@ -1,5 +1,6 @@
 /**
- * How a worker leaves a run whose code has broken: an interruption ends the run, and otherwise it is paused.
+ * How a worker leaves a run whose code has broken, for example with a bug. A cancellation or a timeout ends the run,
+ * and otherwise it is paused.
  */
 import { withFailedIteration } from "../../../migrations/runs/loop-bugs.js";
 import { caseOps } from "../../../protocol/http/case-ops.js";
@@ -44,8 +45,8 @@ export function isBreak(error: unknown): error is SlctError {
 }
 
 /**
- * The run as it was delivered, for `endIfInterrupted`. Undefined for an object and its messages, which end in their own
- * way.
+ * What is needed to end the run without its code, read from the state as it was delivered. Undefined for an object and
+ * its messages, which end in their own way.
  */
 export async function storedWreck(
   state: StateOut,
@@ -82,7 +83,7 @@ interface Broken {
   readonly id: string;
   readonly error: SlctError;
   readonly setting: Setting;
-  /** The leftovers of code that does not fit. */
+  /** The recorded operations that changed code no longer asks for. */
   readonly followed?: readonly string[] | undefined;
 }
 
@@ -148,7 +149,10 @@ export async function reopenedSteps(delivered: Delivered): Promise<Patch | undef
   return data && waking({ ...data, turn: data.turn + 1 }, settings.data.journal, delivered);
 }
 
-/** The pause for code that does not fit. `rescue` stores its leftovers as `followed`, for a forced resume. */
+/**
+ * The pause for code that does not fit the journal. `rescue` stores the operations that the code no longer asks for as
+ * `followed`, so that a forced resume can set them aside.
+ */
 export interface Misfit {
   readonly error: SlctError;
   readonly followed: readonly string[] | undefined;
@@ -165,7 +169,7 @@ export async function misfitOf(error: SlctError, delivered: Delivered): Promise<
   return { error: left ? withLeftovers(error, left, data) : error, followed, rescue };
 }
 
-/** The final commit that leads a run back into the iteration whose bug its journal has as the end of a loop. */
+/** If the journal has a bug as the end of a loop, this makes the final commit that reopens the failed iteration. */
 export async function reopenedLoop(run: Run, bug: SlctError, delivered: Delivered): Promise<Patch | undefined> {
   const data = withFailedIteration({ ...withEnded(run), turn: run.commits.turns + 1 }, causesOf(bug.cause));
   return data && waking(data, run.stored.data.journal, delivered);

@@ -1,6 +1,4 @@
-/**
- * Pauses a run whose step has used up its attempts: see sdk/interpreter/steps/exhaustion.ts.
- */
+/** Pauses a run whose step has used up its attempts. After a resume, the step gets all its attempts again. */
 import type { StateOut } from "../../../protocol/http/responses.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { reasonToPause, step, type Run } from "../../interpreter/for-worker.js";
@@ -22,7 +20,7 @@ export async function pauseIfExhausted(run: Run, state: StateOut, lease: LeaseHa
 
 /**
  * Whether a cancellation has come under this lease. It would end a pause at once. But it also causes another delivery,
- * so the run is paused then.
+ * and that delivery can pause the run.
  */
 function comesBack({ journal }: Run, { Selects }: StateOut): boolean {
   const isOpenAtDelivery = Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);

@@ -1,6 +1,6 @@
 /**
- * Reads the journal of a state, where a run with many steps keeps what it has recorded. The memory for that does not
- * grow with the results in it: see sdk/values/stored/shelf.ts.
+ * Reads the journal of a state, where a run with many steps keeps what it has recorded. Only the newest results stay in
+ * memory. Older ones are *shelved*, and are read from the nodes again when a replay needs them.
  */
 import { present } from "../../../protocol/frozen/present.js";
 import type { Json } from "../../../protocol/http/responses.js";

@@ -65,7 +65,7 @@ export class LeaseHandle {
     return this.#ask({ kind: "due", steps });
   }
 
-  /** Resolves when the run has got the results that a `look` of the session has found. */
+  /** Asks the session for new results of the run, such as a cancellation. Resolves when the run has got them. */
   look(isForced: boolean): Promise<void> {
     return new Promise((resolve) => {
       this.#looking.push(resolve);

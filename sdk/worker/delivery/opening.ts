@@ -43,8 +43,9 @@ export async function open(state: StateOut, data: StoredData, lease: LeaseHandle
 }
 
 /**
- * Whether the run moves to a new version although a dead worker may have begun its first step, which needs no write:
- * see sdk/interpreter/steps/keys.ts. The SDK's own workflows are safe, because their versions begin alike.
+ * Whether the run moves to a new version although a dead worker may have begun its first step. That step begins without
+ * a write, so nothing records it, and another first step would get its idempotency key. The SDK's own workflows are
+ * safe, because their versions begin alike.
  */
 function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
   const { id, migrating, workflow, data, mayHaveBegun } = origin;

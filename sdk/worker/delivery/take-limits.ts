@@ -1,6 +1,6 @@
 /**
- * Admits a run before its code begins: computes what it needs of its limits, and stores what runs/rules/take-limits.ts
- * decides.
+ * Admits a run before its code begins: computes the keys and weights that it needs of its limits, and makes it wait for
+ * its permits.
  */
 import { admit, wakeOf, type Admitted, type Arrival } from "../../../runs/rules/take-limits.js";
 import { reasons } from "../../../runs/rules/task-needs.js";

@@ -1,4 +1,7 @@
-/** What the worker of a fork says where a compensation may have reversed copied work, and no pause is justified. */
+/**
+ * Warns the owner of a fork that a compensation may have reversed the work that the fork has copied. A run is paused
+ * only if that is certain, so these cases get a warning.
+ */
 import type { StateOut } from "../../../protocol/http/responses.js";
 import { statusIn } from "../../../runs/format/end.js";
 import { isRunData } from "../../../runs/format/format.js";

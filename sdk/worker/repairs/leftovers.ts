@@ -1,5 +1,6 @@
 /**
- * Asks the code which recorded work it leaves over, by replays without effects. sdk/interpreter/replay/leftovers.ts reads them.
+ * Finds the *leftovers* of a run: the recorded operations that its code no longer asks for. It replays the code without
+ * effects, and skips each record that does not fit.
  */
 import type { ResultOut } from "../../../protocol/http/responses.js";
 import { parseLabel } from "../../../runs/format/operation.js";
@@ -26,7 +27,10 @@ export type Leftovers = ReadonlyMap<string, string>;
 
 /** The data of a run lists at most this many leftovers. With more, only a reset continues the run. */
 const leftoversMax = 20_000;
-/** Spent names move later operations of their scope, so another replay checks the list. This limits the replays. */
+/**
+ * Skipping a leftover renumbers the later operations of its scope, so another replay checks the list. This limits the
+ * replays.
+ */
 const replaysMax = 10;
 
 /** Notes what the code has asked for only because of its failure. Call it before the end of the run is stored. */
@@ -102,8 +106,9 @@ export async function leftoversOfOpen(
 }
 
 /**
- * Checks the code of a run that has met a bug. A `catch` or a `finally` may have executed since, and its work can fit a
- * replay of the corrected code: as a namesake, or as a result that the code asks for much later.
+ * Checks the code of a run that has met a bug. A `catch` or a `finally` may have executed since. A replay of the
+ * corrected code could take that work for its own: for a step with the same name, or as a result that it asks for much
+ * later.
  * @returns the error that pauses the run, if the code leaves work over
  */
 export async function checkCorrection(

@@ -1,6 +1,6 @@
 /**
- * A `p.defer` before the point of a fork belongs to its original. So a worker pauses a fork whose original has
- * compensated: see runs/rules/fork-holds.ts. Where that is not certain, or not yet, it warns: see fork-warnings.ts.
+ * Pauses a fork whose original has compensated. A `p.defer` before the point of a fork belongs to the original, so the
+ * fork would otherwise continue on work that was reversed.
  */
 import type { StateOut } from "../../../protocol/http/responses.js";
 import { holdText, type Hold } from "../../../runs/format/repairs/forks.js";

@@ -1,6 +1,6 @@
 /**
- * Completes a rewind with what only the code can tell: whether it fits what stays, and which cancelled children it
- * still waits for.
+ * Completes a *rewind*: a repair that has sent a run back, such as a retry or a reset. Only a worker can tell whether
+ * the code fits the part of the journal that stays, and which cancelled children the code still waits for.
  */
 import { lacksMarks } from "../../../migrations/runs/compensations.js";
 import { caseOps } from "../../../protocol/http/case-ops.js";
@@ -76,8 +76,8 @@ export async function completeRewind(
     const isNew = hasNewKeys(settings.data) && !settings.workflow.task;
     return { ...(await write(isNew ? withTimeOfRepair(data, state.UpdatedAt) : data)), ...resumed(state, stored) };
   }
-  // The run keeps its gaps, so the next delivery tries again. But its journal is settled now, so a reset can name a
-  // point there.
+  // The rewind stays unfinished (`gaps`), so the next delivery tries again. But the journal is settled now, so a reset
+  // can name a point in it.
   const isSettled = stored.gaps?.at === settings.data.journal.length;
   if ("refusal" in outcome && isSettled) return { ...outcome, mayOwe: mayOwe(probed) };
   const closed = withoutGaps(probed, allContinue(probed));

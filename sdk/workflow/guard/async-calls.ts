@@ -1,5 +1,6 @@
 /**
- * Tells which call of an `async` function has asked for an operation, so that sdk/workflow/replay/runner.ts can group the offers of a `Promise.all`.
+ * Tells which call of an `async` function has asked for an operation, so that the sends and receives of one
+ * `Promise.all` can share their commits.
  *
  * JavaScript does not tell that, so it is inferred from the order of new promises. A call makes its promise first, and
  * what follows belongs to it, up to the next `await` or `then`. In doubt a call is forgotten.

@@ -58,7 +58,10 @@ function refused(what: string, instead: string): Replacement {
   };
 }
 
-/** A library may set a timer for itself, as a logger does for its buffer. If the workflow awaits one, sdk/workflow/replay/turn.ts refuses that. */
+/**
+ * A library may set a timer for itself, as a logger does for its buffer. If the workflow awaits such a timer, it
+ * continues outside of a turn, which pauses the run.
+ */
 function timer(name: string, instead: string): Swap {
   const refuse = refused(`${name}()`, instead);
   return swapOf(globalThis, name, (call) => (isCalledByLibrary() ? unwatched(call.real) : refuse(call)));

@@ -88,7 +88,7 @@ function begin<Input, Output>(
   const idOf = (op: string, before: string | undefined, start: Start = {}) =>
     runIdOf(workflow.name, key ?? childKey(seed, op, start), before);
   const is = labelOf({ kind: "spawn", name: workflow.name });
-  // A rewind notes the keys of a task without knowing whether the code gives its own.
+  // A repair notes the idempotency keys of a task without knowing whether the code gives its own.
   const ownKeys = "activity" in workflow ? keys : undefined;
   const { messageSeed } = instance;
   const own = values.input(input, workflow.to !== undefined);
@@ -270,7 +270,10 @@ function close(scope: Scope, instance: Instance, chan: ChannelLike<never, unknow
   instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: item }));
 }
 
-/** The receive of the result of one run, although a later run may have its ID. @param OfRun see `CaseBody` */
+/**
+ * The receive of the result of one run, although a later run may have its ID.
+ * @param OfRun which run with this ID is meant. A number is a time in unix ms at which that run existed
+ */
 export function resultOfRun(
   run: string,
   OfRun: "spawned" | "unread" | number,

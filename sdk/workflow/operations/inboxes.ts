@@ -1,6 +1,4 @@
-/**
- * The functions of `p` for signals between runs. values/topics.ts has their format.
- */
+/** The functions of `p` that send signals to other runs, and read those that a select has received. */
 import { isBehindBug, lastOp, nextOp, opAhead, noteInbox, type Scope } from "../../interpreter/for-code.js";
 import type { ResultOut } from "../../../protocol/http/responses.js";
 import { recv } from "../../values/cases.js";

@@ -1,6 +1,4 @@
-/**
- * `p.loop`: calls the body until it is done. sdk/interpreter/loops/loops.ts decides what is kept of it.
- */
+/** `p.loop`: calls the body until it is done. The interpreter drops the journal of each finished iteration. */
 import {
   beginIteration,
   callBody,

@@ -60,7 +60,8 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const stored = values.message(value ?? null, `the request ${name}`);
   synchronous(validateStored(topic, stored), `ask ${name}`);
 
-  // The entry keeps the round, so that a request which a reset or a fork repeats gets a reply of its own.
+  // The entry keeps the number of repairs so far (`round`), so that a request which a reset or a fork repeats gets a
+  // reply of its own.
   const make = () => ({ kind: "make", make: { Chan, Buffer: 0, KeepWaiters: true, Owner: to } }) as const;
   const { seed, retried } = run.data;
   const { op, round } = instance.effect(scope, { kind: "make", chan: Chan }, make, retried && { round: retried.round });

@@ -302,7 +302,10 @@ export function running<T, P extends Promise<T>>(
   return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort, "~op": op });
 }
 
-/** What the code of a broken run gets for a child, a branch or a promise. See `mustStop` for the reason. */
+/**
+ * What the code of a broken run gets for a child, a branch or a promise: a wait that never ends. An error would not
+ * stop a loop that catches it and asks again.
+ */
 export function endless<T>(is: string): Running<T> {
   return running<T, Promise<T>>(never(), { op: "", is }, () => undefined);
 }

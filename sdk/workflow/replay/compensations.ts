@@ -1,7 +1,4 @@
-/**
- * Calls the functions of `p.defer`, the last one first. sdk/interpreter/interruption/compensation.ts decides what is stored of their
- * failures.
- */
+/** Calls the functions of `p.defer`, the last one first, and reports their failures to the interpreter. */
 import {
   beginCompensationTurn,
   brokenBy,
@@ -69,7 +66,10 @@ function waitsForUnawaited({ run, remote, compensations }: Instance, one: Compen
   return compensations.at(-1) === one && (remote?.hasLeftWork ?? true);
 }
 
-/** A compensation that is postponed may have returned before its mark, because only the unawaited work has failed. */
+/**
+ * Replays the return of a compensation that a retry has postponed. Its function may have returned already, if only the
+ * work that it did not await has failed.
+ */
 function replayReturn({ run, unawaited }: Instance, begun: PromiseLike<unknown>, turn: number): void {
   const onReturn = async () => {
     if (run.ending.compensationTurn?.number !== turn) return;

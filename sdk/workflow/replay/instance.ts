@@ -155,7 +155,7 @@ export class Instance {
   readonly schemaErrors = new WeakMap<object, { readonly op: string; readonly progress: string }>();
   /** The offers that the code has made in this turn, with the calls that have made them. */
   readonly newOffers = new Map<OpenSelect, AsyncCall | undefined>();
-  /** See {@link Settings.isTraced}. */
+  /** Each operation that the code has asked for, with its line. It is filled only with the setting `isTraced`. */
   readonly trace: { readonly op: string; readonly is: string; readonly place: string }[] = [];
   /**
    * Gets the errors that would end the run: a refusal by the service, and the unawaited errors of branches that start
@@ -164,18 +164,27 @@ export class Instance {
   onError: ((error: unknown) => void) | undefined;
   /** The IDs of the objects that wait for the current message, and the ID of this object. Only objects set it. */
   callers: readonly string[] | undefined;
-  /** The source of an object's idempotency keys for its current message: see sdk/workflow/operations/message-keys.ts. */
+  /**
+   * The source of an object's idempotency keys for its current message. They follow from that message alone, because
+   * its position can differ after a restore.
+   */
   messageSeed: string | undefined;
   /** The requests that have no reply so far, by the selects that have taken them. */
   readonly unanswered = new Map<string, TakenRequest>();
   remote: RemoteCode | undefined;
-  /** Whether remote code may get results ahead. Only a driver that follows the runner's `remedy` may set it. */
+  /**
+   * Whether a host may send results to the code before the run has got them. Only a caller that executes the code again
+   * after a wrong guess, as `Runner.remedy` asks, may set it.
+   */
   mayLookAhead: boolean | undefined;
   /** The ends of attempts that follow the one which the code gets now. */
   followingEnds: Iterable<ArrivedEnd> | undefined;
-  /** For each map: the function that begins its items up to its `begun`. */
+  /** For each open map: the function that starts its items until as many have begun as the interpreter has counted. */
   readonly wideners = new WeakMap<OpenMap, () => void>();
-  /** The epochs in which the code has called `p.defer`. A call before `defersFrom` has no effect. */
+  /**
+   * The epochs in which the code has called `p.defer`. Each repair with new keys begins an epoch. A call before the
+   * epoch `defersFrom` has no effect.
+   */
   readonly deferEpochs = new Set<number>();
   /** How often the run was delivered since its last final commit. */
   attempt = 1;
@@ -439,7 +448,7 @@ export class Instance {
 
   // ---- for the SDK's own processes
 
-  /** See {@link isTurnStored}. */
+  /** Whether a worker has stored all that the code did with its last result. */
   get isTurnStored(): boolean {
     return isTurnStored(this.run);
   }

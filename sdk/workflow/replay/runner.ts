@@ -2,7 +2,7 @@
  * The runner drives the interpreter: it reports what has happened, and executes the code in the turns that follow from
  * that.
  *
- * It decides nothing that is stored, and sends no request: sdk/worker/delivery/activation.ts stores the run, and runs its steps.
+ * It decides nothing that is stored, and sends no request. Its caller stores the run, and executes the steps.
  */
 import type { ResultOut } from "../../../protocol/http/responses.js";
 import type { StepNotes, Stored, WrittenError } from "../../../runs/format/run.js";
@@ -313,7 +313,8 @@ async function withShelvedResult(answer: Given, shelf: ShelvedValues | undefined
 type Given = Extract<OperationAnswer, { readonly entry: unknown }>;
 
 /**
- * Groups the offers that one `Promise.all` awaits, so that they share their commits: see sdk/interpreter/commit/selects.ts.
+ * Groups the offers (sends and receives at shared channels) that one `Promise.all` awaits, so that they share their
+ * commits and do not suspend each other.
  *
  * Call it at the end of a turn, because a function may make its offer before `Promise.all` gets its promise.
  * @param offers the offers of this turn with their calls. This function empties the map
