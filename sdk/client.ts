@@ -220,8 +220,7 @@ export type {
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {
   /**
-   * Encodes all values of users, for example to encrypt them. In a list, the first codec writes and all of them read.
-   * A worker with this client uses it too. Default: plain JSON.
+   * Encodes all values of users, for example to encrypt them. Default: plain JSON.
    * @see docs/sdk/values.md#codecs
    */
   readonly codec?: Codec | Codecs;

@@ -44,8 +44,7 @@ export interface ScheduleView extends Timetable {
 /** What {@link schedules} can do. Each call ends when a worker has done it. */
 export interface Schedules {
   /**
-   * Makes or changes a schedule. Call it at each start of your program: without a change it has no effect.
-   * With `wait: false` it needs no worker.
+   * Makes or changes a schedule. Without a change it has no effect.
    * @throws TypeError or RangeError for a wrong option
    */
   set<Input>(
@@ -115,8 +114,8 @@ export function schedules(client: Client): Schedules {
 }
 
 /**
- * The time for which a schedule has started this run, in unix ms, however late the run begins. For a triggered run it is the
- * time of the trigger, or its `at`. It comes from the key of the run, or for a fork from that of its original. Otherwise it is undefined.
+ * The time for which a schedule has started this run, in unix ms, however late the run begins. For a triggered run it
+ * is the time of the trigger, or its `at`. A fork has the time of its original. For other runs it is undefined.
  */
 export function scheduledAt(p: { readonly info: { readonly key: string } }): number | undefined {
   return timeInKey(p.info.key) ?? (p as Partial<OwnContext>).instance?.run.data.retried?.scheduledAt;

@@ -114,8 +114,8 @@ export type LargeValueCalls = ReturnType<typeof largeValueCalls>;
 export function largeValueCalls(store: ValueStore, codecs: Codecs) {
   return {
     /**
-     * Reads a value that `run.get`, `getTimeline` or `getState` shows as a reference, because it is large. Any other value
-     * is returned as it is, with its bytes as a `Uint8Array`.
+     * Reads a value that `run.get`, `getTimeline` or `getState` shows as a reference, because it is large. Any other
+     * value is returned as it is.
      * @throws SlctError `bad_answer` if the store lacks it or has damaged it, or if its codec is missing
      * @see docs/sdk/values.md#large-values
      */

@@ -147,8 +147,8 @@ function shown<T>(state: string, { vars }: LoopContext, event: Promise<T>): Prom
 }
 
 /**
- * Defines a workflow as a state machine. Each state waits for one select, or executes one step. `p.vars.state` is the
- * name of the current state, unless a transition has set a variable of that name.
+ * Defines a workflow as a state machine. `p.vars.state` is the name of the current state, unless a transition has set a
+ * variable of that name.
  * ```ts
  * const door = machine<string, States<{ closed: { name: string } }>, string>("door", { version: 1 }, {
  *   start: (name) => goto("closed", { name }),

@@ -81,7 +81,7 @@ interface Delivered extends Partial<StoredInput> {
 }
 
 /**
- * Defines keyed objects. Only their handlers change their state, one message at a time, each message once.
+ * Defines keyed objects.
  * ```ts
  * const counter = object("counter", { version: 1 }, {
  *   initial: () => 0,

@@ -102,8 +102,8 @@ interface Limited {
 }
 
 /**
- * Marks a workflow, an activity or a handler for a caller that gives unchecked data, such as the body of a request. The
- * mark is also needed if the schema converts a value and keeps its type, as from euros to cents.
+ * Marks a workflow, an activity or a handler for a caller that gives unchecked data, such as the body of a request.
+ * @see docs/sdk/values.md#schemas
  * ```ts
  * await client.start(external(pay), { euros: 3 });
  * ```

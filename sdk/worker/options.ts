@@ -16,7 +16,8 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
   readonly concurrency?: number;
   /**
    * How long other workers wait before they take over the runs of a silent worker. With this option, the worker sends
-   * no heartbeats. Default: 30 s, which heartbeats shorten to a few seconds after a crash.
+   * no heartbeats. Default: 30 s.
+   * @see docs/sdk/workers.md#when-a-worker-dies
    * @remarks
    * A second thread sends the heartbeats directly to the nodes, without a dispatcher of undici. A worker sends none if
    * its `client` has your own `fetch`, or if the runtime lacks `node:worker_threads`. A worker that blocks its event
@@ -33,7 +34,7 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
    * another case of its select. Default 1 s.
    */
   readonly newsAfter?: Duration;
-  /** The signals of the operating system that stop the worker. `[]` turns this off. Default: SIGTERM and SIGINT. */
+  /** The signals of the operating system that stop the worker. Default: SIGTERM and SIGINT. */
   readonly stopOn?: readonly string[];
   /** How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s. */
   readonly grace?: Duration;

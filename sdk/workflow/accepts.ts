@@ -31,9 +31,8 @@ export interface Accepts<Given> extends Accepting {
 }
 
 /**
- * Adds a schema for the input to the function of a workflow, or to a handler of a service or an object. Every caller
- * gives the input of the schema, and the function gets its output. In an object, write the type of the context:
- * `accepts(count, (o: ObjectContext<number>, n) => …)`.
+ * Adds a schema for the input to the function of a workflow, or to a handler of a service or an object. In an object,
+ * write the type of the context: `accepts(count, (o: ObjectContext<number>, n) => …)`.
  * ```ts
  * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
  * ```

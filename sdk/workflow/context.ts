@@ -200,15 +200,9 @@ export interface NotedStepOptions<T> extends StepOptions, StepLimits {
 
 /** The options of `p.scope`. */
 export interface ScopeOptions {
-  /**
-   * The time for the scope. Then its open waits throw the Failure `timeout` and its steps are aborted. It can still
-   * clean up. Default: no limit.
-   */
+  /** The time for the scope. Default: no limit. */
   readonly timeout?: Duration;
-  /**
-   * With `ignore`, the scope continues to its end if the run is cancelled or fails. The code after it then gets the
-   * error.
-   */
+  /** With `ignore`, the scope continues to its end if the run is cancelled or fails. */
   readonly cancel?: "ignore";
 }
 
@@ -228,15 +222,15 @@ export interface StepContext {
   readonly signal: web.AbortSignal;
   /**
    * Reports that the attempt still makes progress. The next attempt gets `details` as {@link lastDetails}, on any
-   * worker. Call it as often as you like: the worker sends one a second.
+   * worker. The worker sends at most one a second.
    */
   heartbeat(details?: Json): void;
   /** The `details` of the last heartbeat of the previous attempt. */
   readonly lastDetails: Json | undefined;
   /**
-   * Sets the backoff before the next attempt, as a provider has asked. Call it before the step throws. That attempt does
-   * not count against `attempts`. After 10,000 such attempts, the run is paused. If the step has a `rate` or a
-   * `concurrency`, nothing passes those limits with the keys of this step for that time, which is at most a day.
+   * Sets the backoff before the next attempt, as a provider has asked. Call it before the step throws. That attempt
+   * does not count against `attempts`. After 10,000 such attempts, the run is paused. It also holds the limits of the
+   * step, for at most a day.
    */
   retryAfter(pause: Duration): void;
   /** Like {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
@@ -327,7 +321,7 @@ export interface LoopContext extends RunContext {
  */
 export interface RunContext {
   /**
-   * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
+   * Waits until one of the cases fires. The others are withdrawn or aborted.
    * @see docs/sdk/waiting.md#select
    */
   select<C extends ComputedCases>(
@@ -362,7 +356,7 @@ export interface RunContext {
    */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
   /**
-   * Waits for a permit of each of 1 to 16 limits, and gets all or none. It needs cluster version 3.
+   * Waits for a permit of each of 1 to 16 limits, and gets all or none.
    * ```ts
    * const permit = await p.take("db", { limit: "tokens", weight: 800 });
    * ```
@@ -377,7 +371,7 @@ export interface RunContext {
   deadline<Text extends string>(duration: CheckedDuration<Text>): Timer;
   /**
    * A timer for `p.select` that starts at this call. It loses to any case that fires before the next commit of the run.
-   * So a run that returns on it leaves no unread signals in the inboxes of that select.
+   *
    */
   idle<Text extends string>(duration: CheckedDuration<Text>): Running<void>;
   /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that time has passed. */
@@ -388,15 +382,13 @@ export interface RunContext {
   range<T = Json>(chan: ChannelLike<never, T>): AsyncIterable<T>;
 
   /**
-   * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets. The
-   * branch ends with its run, scope or loop iteration.
+   * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets.
    * @see docs/sdk/children.md#branches
    */
   go<T>(run: (p: RunContext) => PromiseLike<T>): Running<T>;
 
   /**
-   * Executes `body` with its own `p`, timeout and rule for cancellation. Its branches and calls end with it. The
-   * children that it has spawned are cancelled, unless `body` returns.
+   * Executes `body` with its own `p`, timeout and rule for cancellation.
    * @throws Failure `timeout` when its time is over
    * @see docs/sdk/children.md#scopes-typescript
    */
@@ -420,7 +412,7 @@ export interface RunContext {
 
   /**
    * Executes a function with side effects, and stores its result. The function executes at least once, and only after
-   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}.
+   * everything before it is stored.
    * @see docs/sdk/guide.md#steps
    */
   step<T>(
@@ -470,8 +462,8 @@ export interface RunContext {
   reject(promise: string, error: Error): void;
 
   /**
-   * Executes `body` until it returns `p.done(value)`. Each iteration gets the value that the previous one has returned,
-   * the loop state. The journal of finished iterations is dropped. `body` must use the `p` that it gets.
+   * Executes `body` until it returns `p.done(value)`. Each iteration gets the loop state that the previous one has
+   * returned. `body` must use the `p` that it gets.
    */
   loop<Carry, R = void>(
     carry: Carry,
@@ -486,8 +478,7 @@ export interface RunContext {
   uuid(): string;
 
   /**
-   * Marks a change that came with `version`. It is false only for a run of an earlier version that had already passed
-   * this point when `migrate` moved it.
+   * Marks a change that came with `version`. It is false only for an older run that had already passed this point.
    * ```ts
    * if (p.since(2)) await p.step("screen", screen);
    * ```
@@ -528,13 +519,10 @@ export interface RunContext {
 
 /** Options of `step.publish`. */
 export interface PublishOptions {
-  /**
-   * The call resolves as soon as there is room for more values. Await it: then a fast source waits for a slow service.
-   */
+  /** The call resolves as soon as there is room for more values. */
   readonly buffered?: boolean;
   /**
-   * The value is stored in the same write as the result of the step, and not at all if the attempt fails or is lost. So
-   * it is in the stream exactly once. The call resolves at once.
+   * The value is stored in the same write as the result of the step, and not at all if the attempt fails or is lost.
    */
   readonly withResult?: boolean;
 }

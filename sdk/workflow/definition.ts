@@ -18,14 +18,11 @@ import { definitionKinds } from "./options.js";
 /** The version of a workflow, how it takes over the runs of earlier versions, and its limits. */
 export interface DefinitionOptions<Input>
   extends Limits<Input>, Pick<DefinitionRef<Input, unknown>, "timeout" | "priority"> {
-  /**
-   * Raise it when you change the steps, waits or calls of the code. An open run keeps its version, unless a newer one
-   * has `migrate`.
-   */
+  /** Raise it when you change the steps, waits or calls of the code. */
   readonly version: number | string;
   /**
-   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
-   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
+   * Moves open runs of earlier versions to this one. A function can also convert the input and the loop state
+   * (`carry`). Default false.
    * @remarks
    * - A new version can add cases to a select at which runs wait, except for `p.idle`. Old timers keep their times. An
    *   added `p.after` counts from the move of the run, and must differ from an old timer by more than 5 seconds.
@@ -45,8 +42,8 @@ export interface DefinitionOptions<Input>
   /** This has no effect, because the keys always follow from the start of a run. */
   readonly idempotencyKeys?: "id";
   /**
-   * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Give
-   * false for plain senders, such as webhooks. Default: true if the worker has a codec that encrypts.
+   * The nodes refuse a value for this workflow that no codec has encoded. Default: true if the worker has a codec that
+   * encrypts.
    * @see docs/sdk/values.md#refuse-plain-values
    */
   readonly requireCodec?: boolean | undefined;

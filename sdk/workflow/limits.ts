@@ -33,10 +33,7 @@ export interface Keyed<Input, Limit> {
    * means the same as `name`.
    */
   readonly key?: string | { of(input: Input): string | number }["of"];
-  /**
-   * In place of `key`: the field of the input that has the key, such as `tenant`. Programs without your code can read
-   * it too.
-   */
+  /** In place of `key`: the field of the input that has the key, such as `tenant`. */
   readonly keyField?: string;
   /**
    * All workflows and activities that use this name share the limit. If their values differ in one worker, the lower

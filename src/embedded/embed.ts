@@ -48,9 +48,9 @@ export interface Embedded {
 }
 
 /**
- * Finds the node of a folder, or starts it as a child process. It starts the node again after a crash, and does not keep
- * the program alive. A running node with other options, key files or credentials, or from another installation, is
- * replaced. A call without options of a node takes the running one as it is.
+ * Finds the node of a folder, or starts it as a child process. A running node with other options, key files or
+ * credentials, or from another installation, is replaced. A call without options of a node takes the running one as it
+ * is.
  * ```ts
  * const { client } = await embed({ dir: ".slct-data" });
  * worker({ workflows: [order], client });

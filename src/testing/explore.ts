@@ -17,19 +17,13 @@ type Runs = NonNullable<WorkerOptions["workflows"]>;
 
 /** The scenario of an exploration, and how often it runs. `interceptors` and `namespace` are those of its workers. */
 export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "namespace"> {
-  /**
-   * One test execution: it starts runs, talks to them, and checks the results. When everything waits for a timer, time advances
-   * by itself. It runs many times, so it must not keep state outside of the cluster.
-   */
+  /** One test execution: it starts runs, talks to them, and checks the results. */
   readonly scenario: (cluster: TestCluster) => Promise<unknown>;
   /** Activities that the workflows call. */
   readonly activities?: WorkerOptions["activities"];
   /** Each cluster has a store for large values. Default: false. */
   readonly largeValues?: boolean;
-  /**
-   * Also lets steps throw, once or at every attempt: all of them, or those with these names. The scenario must accept what
-   * follows. Default false.
-   */
+  /** Also lets steps throw, once or at every attempt: all of them, or those with these names. Default false. */
   readonly failSteps?: boolean | readonly string[];
   /**
    * Also cancels runs that the scenario has started, at any commit. A `run.cancel` of the scenario comes later

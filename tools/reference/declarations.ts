@@ -88,8 +88,10 @@ export class Declarations {
       return overloads.map((call) => ({ ...field, ...this.#signature(call), text: docstringOf(call.declaration) }));
     const [longest] = [...calls].sort((a, b) => b.parameters.length - a.parameters.length);
     // The rest parameter of a shorter overload may be empty.
-    const hasRest = (call: ts.Signature) => call !== longest && ts.hasRestParameter(call.getDeclaration());
-    const fewest = Math.min(...calls.map((call) => call.parameters.length - Number(hasRest(call))));
+    const mayLack = (call: ts.Signature, one: ts.ParameterDeclaration) =>
+      one.questionToken !== undefined || (call !== longest && one.dotDotDotToken !== undefined);
+    const requiredOf = (call: ts.Signature) => call.getDeclaration().parameters.filter((one) => !mayLack(call, one));
+    const fewest = Math.min(...calls.map((call) => requiredOf(call).length));
     return [longest ? { ...field, ...this.#signature(longest, fewest) } : field];
   }
 

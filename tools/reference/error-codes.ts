@@ -88,7 +88,7 @@ const shared = {
   invalid_value: both(
     "A value does not fit its schema. `details.Issues` has the reasons.",
     none,
-    "fails for a wrong input. It [skips a wrong value that it receives](../sdk/values.md#schemas), and is paused for one that it sends",
+    "fails for a wrong input. It [skips a wrong signal or request](../sdk/values.md#schemas), and is paused for any other wrong value",
   ),
   lock_error: error(
     "The worker has lost the lease of the run. The `signal` of a step aborts with it.",
@@ -178,7 +178,7 @@ const ofRuns = {
   ),
   attempt_lost: failure(
     "Only in timelines: the worker has stopped, released or paused the run during an attempt.",
-    "Nothing: the step executes again.",
+    "The step executes again.",
   ),
   reset: failure("Only in timelines: a reset has sent the run back."),
   unfinished_fork: failure(
@@ -199,7 +199,7 @@ const ofAgents = {
   tool_context: failure("The context of a tool does not fit its `contextSchema`.", none, fails),
   tool_changed: failure(
     "A deployment has removed or changed a tool before its call ended.",
-    "Nothing: the model gets the error.",
+    "The model gets the error.",
   ),
 };
 

@@ -1,6 +1,4 @@
-/**
- * docs/reference/workflows.md: the options of definitions, everything on `p`, and the exports of `slct/sdk`.
- */
+/** docs/reference/workflows.md: the options of definitions, everything on `p`, and the exports of `slct/sdk`. */
 import type { Declarations } from "./declarations.js";
 import { CallLists, exportsList, membersList, optionsList, page, sectionsOf, without } from "./markdown.js";
 
@@ -22,7 +20,7 @@ export function workflowsPage(declarations: Declarations): string {
   return page(
     "Workflow reference",
     "the docstrings of `slct/sdk`",
-    'The [guide](../sdk/guide.md) has examples. A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`.',
+    'The [guide](../sdk/guide.md) has the rules and examples. A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`.',
     "## Options of `workflow`",
     optionsList(members("WorkflowOptions")),
     "## Options of a limit",
@@ -90,5 +88,5 @@ function contextParts(declarations: Declarations): string[] {
     `### ${heading}`,
     lists.of("p.", calls),
   ]);
-  return ["## The context `p`", ...parts, membersList("p.info", members("RunInfo"))];
+  return ["## The context `p`", ...parts, "### `p.info`", membersList("p.info", members("RunInfo"))];
 }

@@ -94,15 +94,15 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
   /**
-   * Resumes a paused run. It keeps all results that its code has got.
+   * Resumes a paused run.
    * @returns false if it is not paused
    * @throws SlctError `plan_changed`; `bad_request` if `accept` lacks a name, or if the run cannot set work aside
    * @see docs/sdk/failed-runs.md#resume-after-a-bug
    */
   resume(options?: ResumeOptions): Promise<boolean>;
   /**
-   * Continues a failed run. It repeats what has failed with the same idempotency keys, and keeps all work that the code
-   * still asks for. With `from`, or after compensations, work is repeated with new keys, and so has its effect again.
+   * Continues a failed run. It repeats what has failed with the same idempotency keys. With `from`, or after
+   * compensations, work is repeated with new keys, and so has its effect again.
    *
    * ```ts
    * const { Totals, Plan } = await client.previewRetry(run);

@@ -74,8 +74,7 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
      * limit.
      * @param value a number for a concurrency limit, a rate such as `1000/m`, or `Infinity`. With 0 or `0/m`, no take
      *   passes
-     * @throws SlctError `bad_request`; `exists` if the state with this ID is not a limit; `not_ready` in an older
-     *   cluster
+     * @throws SlctError `bad_request`; `exists` if the state with this ID is not a limit
      */
     async putLimit(
       name: string,

@@ -18,14 +18,13 @@ export interface Timetable {
   /** Instead of `cron`: the time between two runs, counted from 1970. `1h` is every full hour, UTC. */
   readonly every?: Duration;
   /**
-   * If an earlier run has not ended: `skip` this one (default), start it afterwards (`queue`), `cancel` the earlier one
-   * first, or `allow` both.
+   * What happens if an earlier run has not ended. Default `skip`.
    * @see docs/sdk/schedules.md#overlap
    */
   readonly overlap?: "skip" | "queue" | "cancel" | "allow";
   /**
-   * Runs that were missed because no worker was there: `one` run for all (default), `all` of them, or `none`. They come at
-   * once, so `all` needs `overlap: "allow"`.
+   * Which runs start after a time without a worker. Default `one`.
+   * @see docs/sdk/schedules.md#missed-runs
    */
   readonly missed?: "one" | "all" | "none";
 }

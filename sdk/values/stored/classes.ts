@@ -24,8 +24,8 @@ export const registry = ((globalThis as Record<symbol, unknown>)[Symbol.for("slc
 }) as Registry;
 
 /**
- * Lets the instances of a class keep their type wherever a value is stored. Call it in each program that writes or
- * reads them, before it starts a worker or calls a client.
+ * Lets the instances of a class keep their type wherever a value is stored. Call it before you start a worker or call a
+ * client.
  * ```ts
  * registerForm(Money, { name: "money", write: (money) => money.cents, read: (cents) => new Money(cents) });
  * ```

@@ -65,8 +65,8 @@ const checkKinds: KindsOf<CheckOptions> = {
 };
 
 /**
- * Replays all open runs, and the last completed and failed ones, with the code of the next deployment. It reports the
- * runs that would break, and the versions and calls of `p.since` that can be deleted. It only reads, and runs no step.
+ * Replays all open runs, and the last completed and failed ones, with the code of the next deployment. It only reads,
+ * and returns the report that `slct run check` prints with `-o json`.
  * ```ts
  * const { ok, findings } = await check({ client, workflows: [order, billing] });
  * ```

@@ -65,7 +65,7 @@ export interface Replayed {
   /** `p.vars` at the end of the replay. */
   readonly vars: { readonly [name: string]: Json };
   /**
-   * Calls that a replay cannot repeat, such as `Date.now()`, and awaits of something that is not an operation of `p`.
+   * The warnings of a worker, and recorded uses that a worker refuses in new work, such as `fetch` outside of a step.
    */
   readonly warnings: readonly string[];
   /** How the run ends, if the stored results take the code to its end. */

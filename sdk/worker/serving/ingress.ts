@@ -53,8 +53,7 @@ const bodyBytesMax = 4 * 1024 * 1024;
 const passing = ["unreachable", "timeout", "no_leader", "overloaded"] as const;
 
 /**
- * Makes the HTTP gateway, a web handler for services and objects. `POST /mail/welcome` with an `Idempotency-Key` starts
- * a call, and `GET /mail/welcome/<key>` reads its result.
+ * Makes the HTTP gateway, a web handler for services and objects.
  * ```ts
  * http.createServer(nodeHandler(ingress({ services: [mail], objects: [account], endpoints }))).listen(3000);
  * ```

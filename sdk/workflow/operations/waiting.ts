@@ -6,7 +6,28 @@ import type { CaseBody } from "../../../protocol/http/requests.js";
 import { readAs } from "../../../runs/format/format.js";
 import { labelOfBodies } from "../../../runs/format/operation.js";
 import type { JournalEntry } from "../../../runs/format/run.js";
-import { beginContest, deadlineStart, expectMessages, freePlace, hasAllPlaces, hasQuirk, interruptForCase, isCall, isLateCase, isTake, lastOp, newScope, noteMessage, opAhead, placesMax, refusalOf, resultOf, selectsMax, type Open, type Scope } from "../../interpreter/for-code.js";
+import {
+  beginContest,
+  deadlineStart,
+  expectMessages,
+  freePlace,
+  hasAllPlaces,
+  hasQuirk,
+  interruptForCase,
+  isCall,
+  isLateCase,
+  isTake,
+  lastOp,
+  newScope,
+  noteMessage,
+  opAhead,
+  placesMax,
+  refusalOf,
+  resultOf,
+  selectsMax,
+  type Open,
+  type Scope,
+} from "../../interpreter/for-code.js";
 import type { Case, Cases, Selected } from "../../values/cases.js";
 import { nameOf, type ChannelLike } from "../../values/channel.js";
 import { selectComputed } from "../../values/computed-cases.js";

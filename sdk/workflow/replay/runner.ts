@@ -6,7 +6,37 @@
  */
 import type { ResultOut } from "../../../protocol/http/responses.js";
 import type { StepNotes, Stored, WrittenError } from "../../../runs/format/run.js";
-import { adoptStepVars, brokenBy, bugOfStep, hasBegunAround, isBuiltIn, isOver, leftoversIn, mayRetry, noteFailedAttempt, noteRecorded, repeatFailure, repeatInterruption, restartIteration, step, takeTurn, unaskedWork, unchanged, withoutValue, type ArrivedEnd, type Commit, type Delivery, type OpenSelect, type OpenStep, type OperationAnswer, type Rewind, type Run, type Span, type StepResult, type Turn } from "../../interpreter/for-code.js";
+import {
+  adoptStepVars,
+  brokenBy,
+  bugOfStep,
+  hasBegunAround,
+  isBuiltIn,
+  isOver,
+  leftoversIn,
+  mayRetry,
+  noteFailedAttempt,
+  noteRecorded,
+  repeatFailure,
+  repeatInterruption,
+  restartIteration,
+  step,
+  takeTurn,
+  unaskedWork,
+  unchanged,
+  withoutValue,
+  type ArrivedEnd,
+  type Commit,
+  type Delivery,
+  type OpenSelect,
+  type OpenStep,
+  type OperationAnswer,
+  type Rewind,
+  type Run,
+  type Span,
+  type StepResult,
+  type Turn,
+} from "../../interpreter/for-code.js";
 import { unshelved } from "../../values/codecs/coding.js";
 import { readError, SlctError, writeError } from "../../values/errors.js";
 import { readable, writeThrown } from "../../values/frames.js";
