@@ -64,10 +64,7 @@ export function routesPage(): string {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, schema]) => [`### ${name}`, ...schemaOf(schema)]),
   ];
-  return `${page.filter((part) => part !== "").join("\n\n")}\n`.replace(
-    /docs\/([\w/-]+\.md)(#[\w-]+)?/g,
-    "[$1](../$1$2)",
-  );
+  return withLinks(`${page.filter((part) => part !== "").join("\n\n")}\n`);
 }
 
 function isRepeated<T>(one: T, position: number, all: readonly T[]): boolean {
