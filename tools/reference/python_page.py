@@ -182,7 +182,7 @@ def method_entry(module: Module, owner: ast.ClassDef, name: str) -> str:
     heading, nodes = f"#### {owner.name}.{name}", find(members_of(owner), name)
     # Such as `list = _blocking(_queries.list_runs)`. The wrapper supplies the namespace, and for a run its ID.
     if made := re.fullmatch(r"\w+ = (\w+)\((\w+)\.(\w+)\)", module.text_of(nodes[0])):
-        home = read(made[2])
+        home = read("_client/" + made[2].removeprefix("_"))
         return function_entry(heading, home, find(home.body, made[3]), 2 if made[1].endswith("_of_run") else 1)
     return function_entry(heading, module, nodes, 1)
 
