@@ -11,6 +11,7 @@ import type { Coding } from "../values/codecs/coding.js";
 import { isSlctError, type SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
+import { Overdue } from "./delivery/overdue.js";
 import type { Runner } from "../workflow/replay/runner.js";
 import type { Settings } from "../workflow/replay/settings.js";
 import type { Interceptor } from "../workflow/interceptor.js";
@@ -101,6 +102,7 @@ interface Reader {
 }
 
 export class Runtime {
+  readonly overdue = new Overdue();
   readonly registry: Registry;
   readonly codecs: Codecs;
   readonly declarations: Declarations;

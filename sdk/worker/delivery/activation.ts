@@ -60,7 +60,7 @@ import type { Runner } from "../../workflow/replay/runner.js";
 import { read, readResults, type Coding } from "../../values/codecs/coding.js";
 import { Failure, isLasting, isSlctError, SlctError } from "../../values/errors.js";
 import { admission } from "./take-limits.js";
-import { runAttempt, type StepEnd } from "./attempt.js";
+import { isCompensating, runAttempt, type StepEnd } from "./attempt.js";
 import {
   endIfInterrupted,
   isBreak,
@@ -247,6 +247,8 @@ class Activation {
         for (let rewind = this.#runner.remedy(); rewind; rewind = this.#runner.remedy())
           this.#runner = await this.#runner.rewind(rewind);
         this.#abortInterrupted();
+        const overdue = this.#untilOverdueEnd();
+        if (overdue) await overdue;
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
@@ -264,6 +266,14 @@ class Activation {
       this.#pacer.taken();
       this.#outbox.release();
     }
+  }
+
+  /** The next commit can start the children and activities of compensations, so it waits too. */
+  #untilOverdueEnd(): Promise<void> | undefined {
+    const { run, instance } = this.#runner;
+    if (instance.compensations.length === 0 || !isCompensating(run)) return undefined;
+    const { overdue, clock } = this.#runtime;
+    return overdue.wait(run.origin.id, clock, this.#lease.signal)?.then(() => this.#lease.throwIfAborted());
   }
 
   get #delivered(): Delivered {

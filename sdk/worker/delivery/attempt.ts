@@ -152,7 +152,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     };
     // Node.js makes the signal when it is first read, which is slow, and most steps do not read it.
     const context = withGetter({ attempt, heartbeat, lastDetails, ...more, log }, "signal", () => controller.signal);
-    const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
+    const value = await withinLimits(intercepted(step, context, given), limits, given);
     return runner.instance.values.result(value);
   } catch (caught) {
     const thrown = readable(caught);
@@ -160,6 +160,19 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   } finally {
     limits.end();
   }
+}
+
+/** The function may continue after a limit, and no compensation of the run must overtake it. */
+function withinLimits(running: unknown, { exceeded }: Limits, { runtime, runner: { run } }: Attempt): Promise<unknown> {
+  exceeded.catch(() => {
+    if (!isCompensating(run)) runtime.overdue.add(run.origin.id, running, runtime.clock.now());
+  });
+  return Promise.race([running, exceeded]);
+}
+
+/** Whether the compensations of the run have begun. They may have come to their end in the same turn. */
+export function isCompensating({ phase }: Run): boolean {
+  return phase.is !== "stopping" && "causes" in phase && phase.causes !== undefined;
 }
 
 function intercepted(step: OpenStep, context: StepContext, { runtime, runner, workflow }: Attempt): unknown {
