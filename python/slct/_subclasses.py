@@ -6,7 +6,7 @@ Any other exception of a step is sent with the names of its classes. It arrives 
 import functools
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from ._errors import ATTRIBUTES, Failure, SlctError
 from ._values.encode import encode_with_forms
@@ -37,7 +37,11 @@ def write_classes(error: BaseException) -> dict[str, Any] | None:
     if isinstance(error, (Failure, *_NEVER_MIXED)) or hasattr(error, "exceptions"):
         return None
     kinds = [one for one in type(error).__mro__ if issubclass(one, Exception) and one is not Exception]
-    return {ATTRIBUTES: {"classes": [_whole_name(one) for one in kinds[:CLASSES_MAX]]}} if kinds else None
+    names = [_whole_name(one) for one in kinds[:CLASSES_MAX]]
+    # A class with a factory is only used if the error says so, because a replay must take the same `except` again.
+    return (
+        {ATTRIBUTES: {"classes": names, **({"factory": True} if _has_factory(type(error)) else {})}} if kinds else None
+    )
 
 
 def mixed_class(details: Any) -> type[Failure] | None:
@@ -46,8 +50,21 @@ def mixed_class(details: Any) -> type[Failure] | None:
     if not isinstance(added, dict) or not isinstance(names := added.get("classes"), list):
         return None
     loaded = [one for one in _subclasses(Exception) if not issubclass(one, (Failure, *_NEVER_MIXED))]
-    found = (_named(str(name), loaded) for name in names[:CLASSES_MAX])
-    return _mix(tuple(dict.fromkeys(one for one in found if one is not None)))
+    found = filter(None, (_named(str(name), loaded) for name in names[:CLASSES_MAX]))
+    return _mix(tuple(dict.fromkeys(one for one in found if added.get("factory") or not _has_factory(one))))
+
+
+def _has_factory(kind: type) -> bool:
+    """Only its own factory can make a `ValidationError` of pydantic."""
+    return hasattr(kind, "from_exception_data")
+
+
+def _missing(failure: Failure) -> NoReturn:
+    raise AttributeError("The single errors of a ValidationError are not stored", obj=failure)
+
+
+# The factory calls the constructor with its own arguments, and the methods would report that there are no errors.
+_WITHOUT_DATA = {"__init__": Exception.__init__} | dict.fromkeys(("errors", "error_count", "json"), property(_missing))
 
 
 @functools.lru_cache(256)
@@ -55,7 +72,7 @@ def _mix(kinds: tuple[type[Exception], ...]) -> type[Failure] | None:
     if not kinds:
         return None
     try:
-        return type(blank(type(kinds[0].__name__, (Mixed, *kinds), {})))
+        return type(blank(type(kinds[0].__name__, (Mixed, *kinds), _WITHOUT_DATA if _has_factory(kinds[0]) else {})))
     except Exception:
         # The class allows no subclass, or no instance without its constructor.
         return _mix(kinds[1:])
@@ -64,9 +81,9 @@ def _mix(kinds: tuple[type[Exception], ...]) -> type[Failure] | None:
 def blank(kind: type[Failure]) -> Failure:
     """Calls no constructor. Only the built-in class that lays out the instances, such as OSError, may make one."""
     base: Any = kind
-    while base.__module__ != "builtins":
+    while base.__module__ != "builtins" and not _has_factory(base):
         base = base.__base__
-    failure: Failure = base.__new__(kind)
+    failure: Failure = base.from_exception_data("", []) if _has_factory(base) else base.__new__(kind)
     return failure
 
 

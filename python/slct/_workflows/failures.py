@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from .._errors import Failure, SlctError, describe, main_error, trace_of
+from .._errors import Failure, SlctError, describe, hide_secrets, main_error, trace_of
 from .._http.request import given
 from .._remote_errors import read_error, split_details
 from .._subclasses import blank, class_named, mixed_class, name_of, with_attributes, write_classes
@@ -71,7 +71,9 @@ def write_error(error: BaseException, *, is_of_task: bool = False) -> Wire:
 
 def write_step_error(error: BaseException) -> Wire:
     """The error of an attempt. If it ends the step, the workflow can catch it by its class."""
-    return write_error(error) | given(Details=write_classes(main_error(error)))
+    wire = write_error(error) | given(Details=write_classes(main_error(error)))
+    # Libraries repeat the URL that they could not reach, and an agent passes the message on to its model.
+    return wire | {"Message": hide_secrets(wire["Message"])}
 
 
 def write_uncaught(error: BaseException) -> Wire:

@@ -15,7 +15,7 @@ import { present } from "../../../protocol/frozen/present.js";
 import { labelOf } from "../../../runs/format/operation.js";
 import { toBase64 } from "../../values/stored/bytes.js";
 import { limitMs } from "../../values/duration.js";
-import { Failure, isSlctError } from "../../values/errors.js";
+import { Failure, hideSecrets, isSlctError } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 import type { DefinitionRef } from "../../values/reference.js";
 import { activityOf, lacksCode, toolNamed } from "./kinds.js";
@@ -90,7 +90,7 @@ async function executeCall(p: RunContext, asked: Asked): Promise<Outcome | undef
     if (thrown.code === contextCode && activityOf(toolOf(asked)) === undefined) throw thrown;
     const isUnsure = thrown instanceof Failure && thrown.maybeDone;
     const unsureKey = isUnsure ? (asked.call.key ?? keyOf(p as OwnContext, asked, running)) : undefined;
-    return { ...(await failed(p, asked, thrown.message)), ...present({ unsureKey }) };
+    return { ...(await failed(p, asked, hideSecrets(thrown.message))), ...present({ unsureKey }) };
   }
   const chunk = { type: "tool-output-available", toolCallId: shownId, output: shown(plain(output)) } as const;
   return ended(p, asked, { chunk, forModel, end: { output } });

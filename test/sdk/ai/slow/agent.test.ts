@@ -31,6 +31,7 @@ describe("what the model and the browser learn of a tool call", () => {
   const tools: ToolSet = {
     date: doing(() => ({ at: new Date(0) })),
     throws: doing(thrower),
+    leaks: doing(() => Promise.reject(new Error("pg://shop:hunter2@db is down"))),
     map: doing(() => new WeakMap()),
     long: doing(() => "x".repeat(600_000)),
     yields: doing(async function* () {
@@ -42,6 +43,7 @@ describe("what the model and the browser learn of a tool call", () => {
   test.each<[string, Part[], RegExp, RegExp]>([
     ["a date", [call("c", "date")], /^json {"at":"1970/, /available {"at":"1970/],
     ["an error", [call("c", "throws")], /^error-text "it broke"/, /output-error "it broke"/],
+    ["a password", [call("c", "leaks")], /^error-text "pg:..shop:…@db/, /output-error "pg:..shop:…@db/],
     ["no JSON", [call("c", "map")], /^error-text .*WeakMap/, /output-error/],
     ["a long output", [call("c", "long")], /^text "x{600000}"/, /Too long to show/],
     ["several outputs", [call("c", "yields")], /^text "done"/, /available "done"/],
