@@ -7,6 +7,7 @@ that it cannot serve.
 # Without that package, its classes are `Any`.
 # mypy: disable-error-code="import-not-found", allow-subclassing-any
 
+import re
 import secrets
 import time
 from collections.abc import AsyncIterator, Iterator
@@ -26,14 +27,16 @@ except ModuleNotFoundError as missing:
 else:
     agent_releases.check(agents)
 
-from openai import AsyncOpenAI
+from openai import APIError, AsyncOpenAI
 from openai.types import responses
+from pydantic_core import to_jsonable_python
 
 from ._errors import Failure, SlctError
 from ._http.request import Duration
 from ._workflows.agent import chat_streams, nested_agents, tool_errors
 from ._workflows.agent import tracing as agent_tracing
 from ._workflows.agent.call_ids import with_given_ids, with_unique_ids
+from ._workflows.agent.surrogates import split_open_pair, well_formed
 from ._workflows.replay.execution import current
 from ._workflows.session.wire import Wire
 from ._workflows.steps.context import current_step
@@ -48,6 +51,14 @@ MESSAGE_LENGTH_MAX = 300
 
 _PASSING_STATUSES = frozenset({408, 409, 429})
 _PASSING_CODES = frozenset({"server_error", "rate_limit_exceeded", "vector_store_timeout"})
+# These match the `code` or the `type` of an error in a stream. The first one wins, because a type may be vague.
+_PASSING_KIND = re.compile(r"rate_limit|overloaded|server_error|timeout", re.IGNORECASE)
+_KEY_KIND = re.compile(r"\b(authentication|permission|unauthenticated|invalid_api_key)", re.IGNORECASE)
+_LASTING_KIND = re.compile(
+    r"\b(billing|insufficient_quota|invalid_?(request|prompt|argument|image)|bad_?request|content_(filter|policy))"
+    r"|not_found|context_(length|window|size)|too_(large|long)|above_max_length",
+    re.IGNORECASE,
+)
 
 agent_tracing.install()
 chat_streams.install()
@@ -59,9 +70,9 @@ class Durable(agents.Model):
     """A model whose calls are steps. Outside of workflow code it only calls its model.
 
     **Model calls.** The run stores the model's answer, but not the request. By default a call is retried for about
-    an hour, and then pauses the run.
-    `Retry-After` sets the pause, up to an hour. After a status that is not retried, `Runner.run` raises a `Failure`
-    whose `code` is the status, or `model`. It keeps 300 characters of the provider's message, and none for 401 and 403.
+    an hour, and then pauses the run. `Retry-After` lengthens a pause, up to an hour, and that attempt counts too.
+    After an error that is not retried, `Runner.run` raises a `Failure` whose `code` is the status, or `model`. It keeps
+    300 characters of the provider's message, and none for a refused key.
 
     **Streamed text.** The step publishes the text with `Runner.run` and with `Runner.run_streamed`. A repeated attempt
     begins with an empty string, which supersedes the text of the failed one. Output guardrails run after the text is
@@ -172,7 +183,11 @@ class Durable(agents.Model):
             answer = await self._call(model, args, kwargs)
         except agents.UserError as error:
             raise Failure(error.message, "model") from error
+        except UnicodeEncodeError as error:
+            raise Failure(f"The request to the model cannot be encoded: {error.reason}", "model") from error
         except Exception as error:
+            if type(error) is APIError:
+                raise _stream_error(f"{error.code} {error.type}", error.message) from None
             # Later releases of the SDK raise this for a response that a limit or a filter has cut. A retry is cut too.
             if isinstance(error, agents.ModelBehaviorError) and "`response.incomplete`" in error.message:
                 raise Failure(error.message[:MESSAGE_LENGTH_MAX], "model") from error
@@ -196,7 +211,7 @@ class Durable(agents.Model):
         answer = await model.get_response(*args, **kwargs)
         for item in answer.output:
             for _, text in _texts_of(item):
-                await attempt.publish(self._stream, text)
+                await attempt.publish(self._stream, well_formed(text))
         return answer
 
 
@@ -244,28 +259,43 @@ def _closing(events: Any) -> Any:
 
 
 async def _read(events: AsyncIterator[Any], stream: str) -> agents.ModelResponse:
-    attempt, response, problem = current_step(), None, chat_streams.ENDED_EARLY
+    attempt, response, half = current_step(), None, ""
+    problem: Exception | None = None
     try:
         async with _closing(events):
             async for event in events:
                 if event.type == "response.output_text.delta" and event.delta:
-                    await attempt.publish(stream, event.delta)
+                    text, half = split_open_pair(half + event.delta)
+                    if text:
+                        await attempt.publish(stream, text)
                 elif event.type in ("response.completed", "response.incomplete", "response.failed"):
                     response = event.response
                 elif event.type == "error":
-                    problem = event.message
+                    problem = _stream_error(str(getattr(event, "code", None)), getattr(event, "message", ""))
     except agents.ModelBehaviorError:
         # Later releases of the SDK raise this after a failed response, whose code tells whether a retry can help.
-        if getattr(response, "error", None) is None:
+        if problem is None and getattr(response, "error", None) is None:
             raise
     if response is None:
-        raise SlctError("model", problem[:MESSAGE_LENGTH_MAX])
+        raise problem or SlctError("model", chat_streams.ENDED_EARLY)
     if (error := getattr(response, "error", None)) is not None:
         message = f"The model has failed with {error.code}: {error.message[:MESSAGE_LENGTH_MAX]}"
         raise SlctError("model", message) if error.code in _PASSING_CODES else Failure(message, "model")
     if getattr(response, "status", None) in ("failed", "cancelled"):
         raise SlctError("model", f"The response of the model has the status {response.status}")
+    if half:
+        await attempt.publish(stream, well_formed(half))
     return _model_response(response)
+
+
+def _stream_error(kind: str, said: object) -> Exception:
+    message = str(said or "The stream of the model has reported an error")[:MESSAGE_LENGTH_MAX]
+    if _PASSING_KIND.search(kind):
+        return SlctError("model", message)
+    if _KEY_KIND.search(kind):
+        # The message can repeat a part of the key.
+        return Failure("The provider refuses the key", "model")
+    return Failure(message, "model") if _LASTING_KIND.search(kind) else SlctError("model", message)
 
 
 def _status_error(error: Exception, status: int) -> Exception:
@@ -279,6 +309,7 @@ def _status_error(error: Exception, status: int) -> Exception:
         return Failure(message, str(status))
     if (pause := _retry_after(getattr(getattr(error, "response", None), "headers", {}))) is not None and pause >= 0:
         current_step().retry_after(min(pause, RETRY_AFTER_MAX))
+        current_step()._counts = True
     return SlctError(str(status), message)
 
 
@@ -312,8 +343,8 @@ def _write(answer: agents.ModelResponse) -> Wire:
 def _json_of(part: Any) -> Any:
     """Fields that were not set must stay so, because the next request repeats the items."""
     if isinstance(part, dict):
-        return part
-    return part.model_dump(mode="json", by_alias=True, exclude_unset=True, warnings=False)
+        return well_formed(part)
+    return to_jsonable_python(well_formed(part.model_dump(by_alias=True, exclude_unset=True, warnings=False)))
 
 
 def _model_response(response: responses.Response) -> agents.ModelResponse:

@@ -264,6 +264,12 @@ def test_a_model_of_chat_completions_streams_too_and_is_retried_if_it_ends_early
         ((503, {"retry-after": "Thu, 01 Jan 2015 00:00:00 GMT"}), "503", 3),
         ([{"type": "response.failed", "response": {"error": {"code": "invalid_prompt", "message": ""}}}], "model", 1),
         ([{"type": "response.failed", "response": {"error": {"code": "server_error", "message": ""}}}], "model", 3),
+        ((429, {"retry-after": "0"}), "429", 3),
+        ([{"error": {"type": "invalid_request_error", "code": "context_length_exceeded"}}], "model", 1),
+        ([{"error": {"type": "invalid_request_error", "code": "rate_limit_exceeded"}}], "model", 3),
+        ([{"error": {"code": "invalid_api_key", "message": "not with sk-secret"}}], "model", 1),
+        ([{"type": "error", "code": "context_length_exceeded", "message": ""}], "model", 1),
+        ([{"type": "error", "code": None, "message": "overloaded"}], "model", 3),
     ],
 )
 def test_only_passing_errors_are_retried(start, provider, answer, code, attempts):
@@ -300,6 +306,29 @@ def test_retry_after_sets_the_pause(start, provider):
     run = start(running_of(Agent(name="agent", model=Durable("some-model"))))
     problem = wait_for(lambda: (problem := run.get().problem) and problem.next_at and problem)
     assert 1700 < (problem.next_at - problem.since).total_seconds() < 2200
+
+
+def test_retry_after_does_not_extend_the_hour_of_attempts(slct_cluster, provider):
+    provider.script += [(503, {"retry-after": "900"})] * 20
+    flow = slct.workflow(version=1, name="agent")(running_of(Agent(name="agent", model=Durable("some-model"))))
+    slct_cluster.worker([flow])
+    run = slct_cluster.client.start(flow)
+    for requests in (5, 10):
+        slct_cluster.advance(2 * 3600)
+        assert (run.get().status, len(provider.requests)) == ("paused", requests)
+        run.resume()
+
+
+def test_surrogates_are_joined_or_replaced(start, provider):
+    pieces = ["a\ud83d", "\ude00", "\ude00b\ud83d"]
+    provider.script += [[*map(delta, pieces), completed(text("".join(pieces)))]]
+    run = start(running_of(Agent(name="agent", model=Durable("some-model", retry=QUICK))))
+    assert run.result(timeout=PATIENCE) == "".join(one.value for one in run.subscribe("text")) == "a😀\ufffdb\ufffd"
+
+
+def test_a_request_that_cannot_be_encoded_is_not_retried(start, provider):
+    run = start(running_of(Agent(name="agent", instructions="\ud83d", model=Durable("some-model"))))
+    assert failure_of(run).code == "model"
 
 
 def test_a_silent_model_runs_into_the_timeout(start):

@@ -56,6 +56,8 @@ export interface FailedAttempt {
   readonly isInterrupted: boolean;
   /** The attempt has set the time of the next one, as a provider had asked. It does not count against the policy. */
   readonly hasAskedToWait: boolean;
+  /** A provider has asked for this pause, but the attempt counts. */
+  readonly leastPauseMs?: number | undefined;
   /** The details of the attempt's last heartbeat. */
   readonly details?: Json | undefined;
   /** The notes for the timeline. Undefined if the run keeps no timeline. */
@@ -79,8 +81,10 @@ export type AfterAttempt =
 export function afterAttempt(
   step: { readonly seed: string; readonly op: string; readonly is: string; readonly backoff: Backoff },
   before: StepRetry | undefined,
-  { error, isRefusal, isNeverRetried, isBug, isInterrupted, hasAskedToWait, details, notes }: FailedAttempt,
+  failed: FailedAttempt,
 ): AfterAttempt {
+  const { error, isRefusal, isNeverRetried, isBug, isInterrupted, hasAskedToWait, details, notes } = failed;
+  const { leastPauseMs = 0 } = failed;
   const { attempts = defaultAttempts(step.backoff), exhausted = step.backoff.attempts ? "fail" : "pause" } =
     step.backoff;
   // A step with one attempt runs at most once, whatever it asks for.
@@ -88,7 +92,10 @@ export function afterAttempt(
   const asked = (before?.asked ?? 0) + (isSpared ? 1 : 0);
   const failures = (before?.attempts ?? 0) + 1;
   const counted = failures - asked;
-  const isUsedUp = !isSpared && exhausted === "fail" && counted >= attempts;
+  // The default attempts stand for an hour, which long pauses use up sooner.
+  const waitedMs = (before?.waitedMs ?? 0) + leastPauseMs;
+  const isLate = step.backoff.attempts === undefined && waitedMs > defaultRound.ms;
+  const isUsedUp = !isSpared && exhausted === "fail" && (counted >= attempts || isLate);
   const isLast = isNeverRetried || isUsedUp;
   if (isRefusal || isInterrupted || (isLast && !isBug)) {
     // A refusal only says that its own attempt has done nothing. An earlier attempt may have had an effect.
@@ -97,18 +104,20 @@ export function afterAttempt(
   }
   const ofRound = counted % attempts;
   const attemptsMax = failures - ofRound + attempts;
+  const isExhausted = isLast || isLate || (isSpared ? asked % askedMax : ofRound) === 0;
   const retry: StepRetry = present({
     is: step.is,
     attempts: failures,
     attemptsMax: attemptsMax < Number.MAX_SAFE_INTEGER ? attemptsMax : undefined,
     asked: asked || undefined,
+    waitedMs: isExhausted || waitedMs === 0 ? undefined : waitedMs,
     error,
     lost: before?.lost,
     details,
     tries: notes && withTry(before?.tries, { ...notes, error: shortError(error) }),
   });
-  if (isLast || (isSpared ? asked % askedMax : ofRound) === 0) return { kind: "exhausted", retry };
-  return { kind: "retry", retry, pauseMs: pauseMs(step, ofRound, step.backoff) };
+  if (isExhausted) return { kind: "exhausted", retry };
+  return { kind: "retry", retry, pauseMs: Math.max(leastPauseMs, pauseMs(step, ofRound, step.backoff)) };
 }
 
 function defaultAttempts(backoff: Backoff): number {

@@ -48,7 +48,7 @@ const parallelCallsMax = 64;
  *
  * - Each call is a step named `model`, which stores its own answer and usage.
  * - It is retried after 408, 409, 429, 5xx, a broken stream, or an answer that does not fit `output` or `toolChoice`.
- *   The header `retry-after` sets the backoff, up to an hour.
+ *   The header `retry-after` lengthens the backoff, up to an hour, and that attempt counts too.
  * - It is not retried after other statuses, or for an invalid request, such as `context_length_exceeded`. With the code
  *   `model`, `details.refused` is true if the content of the request is the cause.
  * - An error keeps only the status and 300 characters of the message. It has no URL, header or request body, which

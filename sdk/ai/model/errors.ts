@@ -5,6 +5,7 @@
  * kept, and no cause.
  */
 import type { StepContext } from "../../workflow/context.js";
+import { countsAttempt } from "../../workflow/steps/step.js";
 import { Failure, hideSecrets, isLasting } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 
@@ -56,7 +57,9 @@ export function modelError(thrown: unknown, step: StepContext): Error {
   const isFinal = lasting !== undefined || (status !== undefined && isRetryable === false);
   if (isFinal) return new Failure(text, { code, ...(lasting === "content" && { details: { refused: true } }) });
   if (isRecord(responseHeaders)) obeyRetryAfter(responseHeaders, step);
-  return Object.assign(new Error(text), { code });
+  const error = Object.assign(new Error(text), { code });
+  countsAttempt(error);
+  return error;
 }
 
 /** Whether a failed model call may have been refused for its messages. Only a request without them can tell. */

@@ -226,7 +226,7 @@ export function endAttempt(run: Run, end: AttemptEnd): JournalEntry | undefined 
     return undefined;
   }
   run.durable.retries.set(op, retry);
-  const time = next ?? { After: after.pauseMs };
+  const time = next && leastPauseMsOf(result) === undefined ? next : { After: after.pauseMs };
   const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.worker.clockMs) + time.After;
   run.selects.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.commits.turns, dueAt });
   return undefined;
@@ -257,6 +257,17 @@ export function pausesStep(error: Error): void {
   pausingErrors.add(error);
 }
 
+const countedErrors = new WeakSet<object>();
+
+/** Marks an error that a step is about to throw. Its attempt counts, and `retryAfter` only lengthens the backoff. */
+export function countsAttempt(error: Error): void {
+  countedErrors.add(error);
+}
+
+function leastPauseMsOf({ thrown, next }: Exclude<StepResult, Stored>): number | undefined {
+  return next && "After" in next && countedErrors.has(thrown as object) ? next.After : undefined;
+}
+
 function afterFailure(
   run: Run,
   step: OpenStep,
@@ -264,6 +275,7 @@ function afterFailure(
 ): AfterAttempt {
   const { op, is } = step;
   const { thrown, error = writeError(thrown), details, next } = result;
+  const leastPauseMs = leastPauseMsOf(result);
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(run, step.policy) };
   return afterAttempt(tried, run.durable.retries.get(op), {
     error,
@@ -272,7 +284,8 @@ function afterFailure(
     isNeverRetried: isFinal ?? false,
     isBug: pausingErrors.has(thrown as object),
     isInterrupted: step.aborted !== undefined,
-    hasAskedToWait: next !== undefined,
+    hasAskedToWait: next !== undefined && leastPauseMs === undefined,
+    leastPauseMs,
     details,
     notes: failedNotes(run, op, span),
   });

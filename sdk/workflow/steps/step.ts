@@ -32,4 +32,4 @@ export function never<T>(): Promise<T> {
   return new Promise(() => undefined);
 }
 
-export { pausesStep } from "../../interpreter/for-code.js";
+export { countsAttempt, pausesStep } from "../../interpreter/for-code.js";

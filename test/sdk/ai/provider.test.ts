@@ -79,6 +79,15 @@ test("429, broken streams and a malformed tool call", async () => {
   expect(await run.traces()).not.toContain("secret");
 });
 
+test.each([
+  { after: "900", requests: 5 },
+  { after: "0", requests: 66 },
+])("Retry-After: $after does not extend the hour of attempts", async ({ after, requests }) => {
+  const run = await against(...Array.from({ length: 100 }, () => refuses(503, { "retry-after": after })));
+  await run.cluster.advance("2h");
+  expect([(await run.client.run(run.id).get()).Status, run.requests.length]).toEqual(["paused", requests]);
+});
+
 test.each([400, 401])("%i fails at once, and leaves no secret", async (status) => {
   const printed = vi.spyOn(console, "error");
   onTestFinished(() => printed.mockRestore());

@@ -63,6 +63,8 @@ class StepContext:
         self._outlet = outlet
         self._cancelled = threading.Event()
         self._retry_after: int | None = None
+        # The attempt counts against the retry policy, although it has called `retry_after`.
+        self._counts = False
         self._notes: Wire | None = None
 
     @property

@@ -127,4 +127,5 @@ def _raised(definition: Definition, step: StepContext, error: BaseException, is_
         where = step.attempt, definition.name, step.run_id
         log.info("Attempt %d of %s (%s) failed: %s: %s", *where, *describe(error), exc_info=error)
     is_final = isinstance(main, Failure) or is_listed(main, definition.never)
-    return given(Error=write_step_error(error), Final=is_final or None, RetryAfter=step._retry_after)
+    retry = given(RetryAfter=step._retry_after, Counts=step._counts or None)
+    return given(Error=write_step_error(error), Final=is_final or None) | retry

@@ -3,7 +3,7 @@
  *
  * They belong to a run and not to an execution: when the code of a run is replayed after a refusal, its steps continue.
  */
-import { pausesStep } from "../../../../sdk/interpreter/for-code.js";
+import { countsAttempt, pausesStep } from "../../../../sdk/interpreter/for-code.js";
 import type { RunningData } from "../../../../runs/format/run.js";
 import { restoreOf } from "../../../../sdk/client/runs/access.js";
 import type { Run } from "../../../../sdk/interpreter/for-code.js";
@@ -143,7 +143,9 @@ export class Attempts {
     if (ended.Error === undefined) return ended;
     if (signal.aborted && !ended.Final) throw signal.reason;
     if (ended.RetryAfter !== undefined) step.retryAfter(ended.RetryAfter);
-    throw ended.Final ? failureOf(ended.Error) : remoteError(writtenErrorOf(ended.Error));
+    const error = ended.Final ? failureOf(ended.Error) : remoteError(writtenErrorOf(ended.Error));
+    if (ended.Counts) countsAttempt(error);
+    throw error;
   }
 
   /** An execution of this run has begun. */

@@ -109,6 +109,8 @@ export interface Ended {
   readonly Error?: WireError;
   readonly Final?: boolean;
   readonly RetryAfter?: number;
+  /** The attempt counts against the retry policy, and `RetryAfter` is only the shortest pause. */
+  readonly Counts?: boolean;
 }
 
 /** How a function of the worker has ended. */

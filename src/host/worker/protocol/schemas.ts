@@ -135,7 +135,7 @@ export const command = { ...union("Do", commands), properties: { Place: name } }
 
 const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   turns: object({ N: count, Turns: listOf(listOf(command), { minItems: 1 }) }),
-  ended: object({ N: count }, { Notes: record, Writes: text, Error: error, Final: flag, RetryAfter: ms }),
+  ended: object({ N: count }, { Notes: record, Writes: text, Error: error, Final: flag, RetryAfter: ms, Counts: flag }),
   heartbeat: object({ N: count }, { Queued: flag, Begun: flag }),
   returned: object({ N: count }),
   publish: object({ N: count, Stream: text }, { Confirm: flag, WithResult: flag }),
