@@ -84,8 +84,12 @@ class Durable(agents.Model):
     - A tool that is a plain `def`, or that does I/O, needs `@slct.step` below `@function_tool`.
     - The model is told of a `Failure` or a `TimeoutError` in a tool, and of its own wrong arguments. To end the agent
       instead, set `failure_error_function=None`. Any other exception pauses the run.
-    - A step can write to `ctx.context`. The run stores the changed fields, and a replay sets them again. More than
-      64 KiB of JSON pause the run. A further attempt sees the writes of a failed one.
+    - If the model repeats a call after an error or a timeout that leaves its effect unknown, its steps keep their
+      idempotency keys. Activities, children, and the steps in a map or a loop get new ones.
+    - Each attempt of a step gets a copy of `ctx.context`. Its changes, up to 64 KiB of JSON, reach the context when it
+      returns or raises a `Failure`. If other code has changed the same value meanwhile, the run is paused. Additions to
+      a list or a set are merged. An object of a plain class in the context is shared like a client, so a replay loses
+      its changes: make it a dataclass.
     - `run.cancel()` cancels the model call and the tools, and their steps end before the compensations begin. The
       Agents SDK does not wait for a cancelled tool, so clean up with `slct.defer`, and not in its `finally`.
     - To continue a chat without a `Session`, pass `result.to_input_list()`.

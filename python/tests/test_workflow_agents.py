@@ -550,8 +550,8 @@ def test_a_replay_has_what_a_step_has_written_to_the_context(start):
 
     async def code():
         cart = Cart(items := [], set())
-        calls = [call("add", item=item) | {"call_id": item} for item in "ab"]
-        await Runner.run(agent_with(add, first=calls), "Add them", context=cart)
+        for item in "ab":
+            await Runner.run(agent_with(add, first=[call("add", item=item)]), "Add it", context=cart)
         await asyncio.sleep(0.01)
         return sorted(items), [one.int for one in cart.coupons], cart.total
 

@@ -4,7 +4,7 @@ The adapter uses the SDK's `Model` and its provider of traces. For four things t
 reaches inside: see tracing.py, chat_streams.py, nested_agents.py and tool_errors.py. Also, `Runner.run` is
 workflow code, and must be deterministic. Later releases draw random numbers there.
 
-To widen the range, run python/tests/test_workflow_agents.py with the new release.
+To widen the range, run python/tests/test_workflow_agent*.py with the new release.
 """
 
 import pkgutil
@@ -18,6 +18,7 @@ RECOMMENDED = "0.10.5"
 _INTERNALS = (
     "agents.agent_tool_state:_tool_call_signature",
     "agents.models.chatcmpl_stream_handler:ChatCmplStreamHandler.handle_stream",
+    "agents.tool:_FailureHandlingFunctionToolInvoker",
     "agents.tool:maybe_invoke_function_tool_failure_error_function",
     "agents.tracing.spans:SpanImpl._processor",
     "agents.tracing.traces:TraceImpl._processor",

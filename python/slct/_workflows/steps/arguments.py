@@ -80,7 +80,7 @@ class Arguments:
         """What the workflow has appended to a list. None if it has changed that list in another way."""
         if not isinstance(before, MutableSequence) or isinstance(before, bytearray):
             return None
-        has_only_grown = len(original) >= len(before) and _are_same(self._at_call.twin_of, original, before)
+        has_only_grown = len(original) >= len(before) and are_same(self._at_call.twin_of, original, before)
         return list(original)[len(before) :] if has_only_grown else None
 
 
@@ -103,7 +103,7 @@ def _repeat(
         return bool(before != after)
     if isinstance(before, MutableSequence):
         items = list(after)
-        has_grown = len(items) >= len(before) and _are_same(twin_of, before, items)
+        has_grown = len(items) >= len(before) and are_same(twin_of, before, items)
         if has_grown:
             original.extend(map(original_of, items[len(before) :]))
         elif added is not None:
@@ -112,9 +112,9 @@ def _repeat(
         return not has_grown or len(items) > len(before)
     is_dict = isinstance(before, dict)
     old, new = (before, dict(after)) if is_dict else (members_of(before), members_of(after))
-    changed = [key for key, member in new.items() if not _is_same(twin_of, old.get(key, _ABSENT), member)]
+    changed = [key for key, member in new.items() if not is_same(twin_of, old.get(key, _ABSENT), member)]
     if not is_dict:
-        changed = [name for name in changed if not _is_cached(type(before), name)]
+        changed = [name for name in changed if not is_cached(type(before), name)]
         for name in changed:
             object.__setattr__(original, name, original_of(new[name]))
         return bool(changed)
@@ -131,24 +131,24 @@ def _differs(before: Any, after: Any, twin_of: Callable[[Any], Any]) -> bool:
     if isinstance(before, set | bytearray):
         return bool(before != after)
     if isinstance(before, MutableSequence):
-        return len(before) != len(after) or not _are_same(twin_of, before, after)
+        return len(before) != len(after) or not are_same(twin_of, before, after)
     old, new = (before, after) if isinstance(before, dict) else (members_of(before), members_of(after))
-    keys = (key for key in old.keys() | new.keys() if isinstance(before, dict) or not _is_cached(type(before), key))
-    return not all(_is_same(twin_of, old.get(key, _ABSENT), new.get(key, _ABSENT)) for key in keys)
+    keys = (key for key in old.keys() | new.keys() if isinstance(before, dict) or not is_cached(type(before), key))
+    return not all(is_same(twin_of, old.get(key, _ABSENT), new.get(key, _ABSENT)) for key in keys)
 
 
-def _are_same(twin_of: Callable[[Any], Any], before: Iterable[Any], after: Iterable[Any]) -> bool:
+def are_same(twin_of: Callable[[Any], Any], before: Iterable[Any], after: Iterable[Any]) -> bool:
     """It stops at the end of the shorter one. A copy shares its numbers and strings, so a vector needs no walk."""
-    return all(map(is_, before, after)) or all(map(functools.partial(_is_same, twin_of), before, after))
+    return all(map(is_, before, after)) or all(map(functools.partial(is_same, twin_of), before, after))
 
 
-def _is_same(twin_of: Callable[[Any], Any], before: Any, after: Any) -> bool:
+def is_same(twin_of: Callable[[Any], Any], before: Any, after: Any) -> bool:
     """Whether the attempt has left this part in its place. The copy of a tuple is a new object, and has no twin."""
     if twin_of(before) is after:
         return True
     is_tuple = isinstance(before, tuple) and type(after) is type(before) and len(after) == len(before)
-    return is_tuple and _are_same(twin_of, before, after)
+    return is_tuple and are_same(twin_of, before, after)
 
 
-def _is_cached(kind: type, name: str) -> bool:
+def is_cached(kind: type, name: str) -> bool:
     return isinstance(getattr(kind, name, None), functools.cached_property)

@@ -19,6 +19,9 @@ from .arguments import Arguments
 from .limits import StepLimits
 from .plain_data import Copy, is_global
 
+# The context of an agent counts as a variable that is read later, because all its tools can read it.
+CONTEXT_VARIABLE = "ctx.context"
+
 _CHANGES_ARGUMENT = (
     "the step changes an argument, and the workflow reads it later in the variable {}. A replay would lose that "
     "change, so return the value instead"
@@ -136,12 +139,16 @@ class StepCall(NamedTuple):
     # The result of `read_later` at the call.
     variables: Mapping[str, tuple[Any, dict[str, Any]]]
 
-    def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any]]:
-        """The positional arguments and the keywords of one attempt."""
+    def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any], Copy | None]:
+        """The positional arguments and the keywords of one attempt, and its copy of the agent's context."""
         args, kwargs = self.arguments.for_attempt()
-        return self.bound + args, kwargs
+        if (context := self.context) is None:
+            return self.bound + args, kwargs, None
+        own = context.for_attempt()
+        args = tuple(context.with_copy(one, own) for one in args)
+        return self.bound + args, {name: context.with_copy(one, own) for name, one in kwargs.items()}, own
 
-    def ended(self, outcome: Wire) -> Wire:
+    def ended(self, outcome: Wire, context: Copy | None) -> Wire:
         """All fields of `ended` for an attempt with this outcome."""
         if "Error" not in outcome and (variable := self._changed_variable()) is not None:
             kept = (
@@ -150,14 +157,16 @@ class StepCall(NamedTuple):
                 else {"variable": variable, "result": outcome.get("Value")}
             )
             return outcome | {"Value": write_lost(_CHANGES_ARGUMENT.format(variable), is_change=True) | kept}
-        writes = {} if self.context is None else self.context.writes()
+        if self.context is None or context is None or ("Error" in outcome and not outcome.get("Final")):
+            return outcome
+        writes = self.context.writes(context)
         return writes if "Value" in writes else outcome | writes
 
     def _changed_variable(self) -> str | None:
         """Returns a variable of the workflow that has an argument which the attempt has changed."""
         changed = self.arguments.changed() if self.variables else []
         for name, (value, module) in self.variables.items() if changed else ():
-            parts = Copy(value).twins
+            parts = Copy(value, is_context=name == CONTEXT_VARIABLE).twins
             if not is_global(value, module) and any(id(one) in parts and not is_global(one, module) for one in changed):
                 return name
         return None

@@ -37,8 +37,13 @@ _KINDS_MAX = 4096
 class Copy:
     """A deep copy of the plain data in a value. Parts that the original shares are shared in the copy too."""
 
-    def __init__(self, original: Any, known: "Sequence[Copy]" = (), *, is_checked: bool = False) -> None:
-        """It takes the twins of `known`, which are copies of plain parts. `is_checked`: the whole value is plain."""
+    def __init__(
+        self, original: Any, known: "Sequence[Copy]" = (), *, is_checked: bool = False, is_context: bool = False
+    ) -> None:
+        """It takes the twins of `known`, which are copies of plain parts. `is_checked`: the whole value is plain.
+
+        With `is_context`, the value itself is copied whatever its class is, and so is a record that has a client.
+        """
         self.original = original
         # Each mutable part of the original with its twin, by the ID of that part. Those of `known` are left out.
         self.twins: dict[int, tuple[Any, Any]] = {}
@@ -47,7 +52,9 @@ class Copy:
         self.is_whole = True
         self._known = known
         try:
-            self.value = self._copy(original, is_checked)
+            self.value = self._copy(
+                original, is_checked or is_context, _kind_of_context(original) if is_context else None
+            )
         except Exception:
             # It is nested too deeply, or a class does not allow copies.
             self.twins, self.value, self._known, self.is_whole = {}, original, (), False
@@ -61,13 +68,13 @@ class Copy:
                 return pair
         return self.twins.get(id(part))
 
-    def _copy(self, value: Any, is_checked: bool) -> Any:
+    def _copy(self, value: Any, is_checked: bool, kind: _Kind | None = None) -> Any:
         """`is_checked`: the value is a part of a record that has only plain data."""
         if type(value) in _ATOMS:
             return value
         if type(value) in _VIEWS:
             return _VIEWS[type(value)](self._copy(dict(value.mapping), is_checked))
-        if (kind := _kind_of(value)) in ("value", "opaque", "object"):
+        if (kind := kind or _kind_of(value)) in ("value", "opaque", "object"):
             return value
         if pair := self._pair_of(value):
             return pair[1]
@@ -217,6 +224,14 @@ def _kind_of(value: Any) -> _Kind:
     return _kind_of_class(kind)
 
 
+def _kind_of_context(value: Any) -> _Kind:
+    if (kind := _kind_of(value)) != "object":
+        return kind
+    if isinstance(value, dict | list):
+        return "dict" if isinstance(value, dict) else "sequence"
+    return "record" if hasattr(value, "__dict__") or dataclasses.is_dataclass(value) else kind
+
+
 @functools.lru_cache(_KINDS_MAX)
 def _kind_of_class(kind: type) -> _Kind:
     """A program's own subclass of a list or a dict may have any behaviour, so it is an object."""
@@ -253,7 +268,9 @@ def is_plain(value: Any, seen: set[int]) -> bool:
 
 
 def _is_frozen(record: Any) -> bool:
-    return bool(record.model_config.get("frozen") if is_model(record) else record.__dataclass_params__.frozen)
+    if is_model(record):
+        return bool(record.model_config.get("frozen"))
+    return hasattr(record, "__dataclass_params__") and bool(record.__dataclass_params__.frozen)
 
 
 def _is_flat(parts: Iterable[Any]) -> bool:

@@ -53,7 +53,7 @@ class StepRunner:
         """`on_end` gets the fields of `ended`."""
         definition, step = call.definition, attempt.step
         fake = self._fakes.get(definition)
-        args, kwargs = call.for_attempt()
+        args, kwargs, context = call.for_attempt()
         code = functools.partial(definition.function if fake is None else fake, *args, **kwargs)
         if self._hooks:
             hooked = AttemptCall(step.run_id, definition.name, None, step.headers, step.attempt)
@@ -65,7 +65,7 @@ class StepRunner:
             if self._is_encoded and "Error" in outcome and not outcome.get("Final") and not step.cancelled:
                 # The warning of the host lacks the message.
                 log.warning("Step %s (%s) failed: %s", definition.name, step.run_id, outcome["Error"]["Message"])
-            on_end(call.ended(outcome))
+            on_end(call.ended(outcome, context))
 
         def begin() -> None:
             attempt.on_queue(False)

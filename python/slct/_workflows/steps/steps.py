@@ -9,10 +9,12 @@ from contextlib import suppress
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
+from ..._errors import SlctError
 from ..._http.request import Duration, given, milliseconds
 from ..._values.forms import Form
 from ..accepted import read_result
-from ..agent.tool_context import context_in
+from ..agent.tool_context import ToolContext, context_in
+from ..agent.tool_keys import current_call
 from ..definitions import Limits
 from ..guard.outer_variables import outer_changes, read_later, refuse_changes
 from ..guard.threads import refuse_handed_step
@@ -21,7 +23,7 @@ from ..replay.execution import Branch, current
 from ..replay.waits import Pending, begin, named, wait
 from ..session.wire import Wire
 from .arguments import Arguments
-from .definitions import Definition, Retry, StepCall
+from .definitions import CONTEXT_VARIABLE, Definition, Retry, StepCall
 from .plain_data import are_atoms, hash_of, iterator_in
 
 P = ParamSpec("P")
@@ -32,6 +34,11 @@ T = TypeVar("T")
 _ITERATOR = (
     "The step {} gets an iterator ({}), which its first attempt would use up. Pass a list or bytes, or make the "
     "iterator in the step"
+)
+_NO_COPY = "The step {} gets the context of an agent, which cannot be copied. Make it a dataclass that has this object"
+_CONFLICT = (
+    "The step {} and other code have both changed {} while the step ran, so one change would be lost. Return the value "
+    "from the step, and change the context in the tool that calls it"
 )
 
 
@@ -119,9 +126,14 @@ class Step(Generic[P, R]):
         if not is_simple:
             _refuse_iterators(branch, definition.name, values, set(texts))
         context = None if is_simple else context_in(values)
+        if context is not None and not context.is_copied:
+            branch.execution.refuse_if_new(_NO_COPY.format(definition.name))
         refuse_changes(branch.execution, definition.function, self._outer_changes, f"The step {definition.name}")
         arguments = Arguments(args, kwargs, large)
-        call = StepCall(definition, self._bound, arguments, context, read_later() if arguments.can_change else {})
+        variables = read_later() if arguments.can_change else {}
+        if arguments.can_change and (tool := current_call.get()) is not None:
+            variables[CONTEXT_VARIABLE] = tool.context, {}
+        call = StepCall(definition, self._bound, arguments, context, variables)
         command = definition.command | {"Args": args_hash}
         if definition.limits:
             try:
@@ -168,7 +180,11 @@ async def _perform(call: StepCall, command: Wire, place: str | None) -> Any:
     if execution.has_checked:
         command["Checkpoint"] = True
         execution.has_checked = False
+    if (tool := current_call.get()) is not None and (owner := tool.owner_of_key(branch, definition.name)) is not None:
+        command["KeyOf"] = owner
     operation = branch.expect(branch.issue("step", place, command))
+    if tool is not None and "KeyOf" in command:
+        tool.add(definition.name, operation)
     if not branch.scope.is_over:
         execution.steps[operation.op], operation.step = call, definition.name
     try:
@@ -177,8 +193,17 @@ async def _perform(call: StepCall, command: Wire, place: str | None) -> Any:
         if operation.event is not None:
             call.arguments.write_back()
             if call.context is not None and "Writes" in operation.event:
-                call.context.restore(operation.event["Writes"], execution.restored)
+                _apply_writes(branch, definition.name, call.context, operation.event["Writes"])
     return read_result(_needed_of(event.get("Value"), call), returns, f"the result of {definition.name}", source="step")
+
+
+def _apply_writes(branch: Branch, step: str, context: ToolContext, writes: str) -> None:
+    try:
+        conflict = context.apply(writes, branch.execution.restored)
+    except SlctError as error:
+        branch.execution.refuse(f"The step {step} has changed the context of its agent, but {error.message}")
+    if conflict is not None:
+        branch.execution.refuse(_CONFLICT.format(step, conflict))
 
 
 def _needed_of(result: Any, call: StepCall) -> Any:

@@ -50,6 +50,8 @@ export interface Order {
   readonly entry: string;
   /** The line of the user's code that has called the step. */
   readonly place?: string | undefined;
+  /** The idempotency key for the function, if that is not the step's own. */
+  readonly key?: string | undefined;
   /** Gets the message with which the attempt has ended, even if it has failed. */
   readonly onEnded?: (ended: Ended) => void;
 }
@@ -189,8 +191,9 @@ function takeHeartbeat(step: HostedStep, { Value, Queued, Begun }: Extract<Attem
   else if (!step.signal.aborted) step.restartLimits();
 }
 
-function lineOf({ N, ID }: { readonly N: number; readonly ID: string }, { subject }: Order, step: StepContext): string {
-  const { attempt: Attempt, idempotencyKey: Key, lastDetails: LastDetails } = step;
+function lineOf({ N, ID }: { readonly N: number; readonly ID: string }, order: Order, step: StepContext): string {
+  const { subject, key: Key = step.idempotencyKey } = order;
+  const { attempt: Attempt, lastDetails: LastDetails } = step;
   const AwaitsBegin = (step as HostedStep).onBegun && true;
   return JSON.stringify({ Is: "attempt", N, ...subject, ID, Attempt, Key, LastDetails, AwaitsBegin });
 }

@@ -4,6 +4,7 @@
  * These names are those of the journal, unless a command has failed before it was numbered, or a retry finishes compensations.
  * So the worker's numbers are counted apart from those of the scopes.
  */
+import type { Work } from "../../../../runs/format/repairs/key-owners.js";
 import type { OpenMap, Scope } from "../../../../sdk/interpreter/for-code.js";
 import type { Asked, Awaiting } from "../../../../sdk/workflow/context.js";
 import { SlctError } from "../../../../sdk/values/errors.js";
@@ -41,6 +42,8 @@ export interface Operation {
   asked?: Asked<unknown, unknown> | undefined;
   /** The entries that a retry repeats if its error fails the run. */
   causes?: readonly string[];
+  /** What the idempotency key of a step is made of, if later steps may use that key. */
+  work?: Work;
 }
 
 export class Branches {

@@ -2,6 +2,7 @@
  * Performs the commands of one execution with the ordinary `p`, and turns what that gives into events.
  */
 import { readAs } from "../../../../runs/format/format.js";
+import { labelOf } from "../../../../runs/format/operation.js";
 import { resultOwner } from "../../../../protocol/frozen/names.js";
 import type { RunHeaders } from "../../../../runs/format/run.js";
 import { present } from "../../../../protocol/frozen/present.js";
@@ -19,6 +20,7 @@ import {
 import type { Awaiting, StepContext } from "../../../../sdk/workflow/context.js";
 import type { Instance, OwnContext } from "../../../../sdk/workflow/replay/instance.js";
 import { loopDone, runLoop } from "../../../../sdk/workflow/operations/loop.js";
+import { keyOfStep } from "../../../../sdk/workflow/operations/message-keys.js";
 import { hostedSteps } from "../../../../sdk/workflow/steps/sources.js";
 import { causedBy, causesOf } from "../../../../sdk/workflow/replay/thrown.js";
 import { Failure, isSlctError } from "../../../../sdk/values/errors.js";
@@ -38,7 +40,7 @@ import { fromWire } from "../protocol/values.js";
 /** The execution, as its commands see it. */
 export interface Outside {
   emit(event: Event, branch: Branch): void;
-  attempt(names: Pick<Order, "entry" | "onEnded"> & { readonly op: string }, step: StepContext): Promise<Ended>;
+  attempt(names: Pick<Order, "entry" | "key" | "onEnded"> & { readonly op: string }, step: StepContext): Promise<Ended>;
   pause(error: unknown, place: string | undefined): void;
 }
 
@@ -202,7 +204,8 @@ export class Commands {
       for (const entry of hidden) this.#hidden.delete(entry);
       operation.waits = undefined;
       if (Do !== "select") this.#timer = undefined;
-      if (!(operation.result ?? operation.received ?? operation.causes)) branch.operations?.delete(Op);
+      if (!(operation.result ?? operation.received ?? operation.causes ?? operation.work))
+        branch.operations?.delete(Op);
       if (this.#branches.has(branch)) this.#outside.emit(Object.assign(outcome, { Op }), branch);
     };
     const fail = (error: unknown) => {
@@ -220,14 +223,16 @@ export class Commands {
   }
 
   async #step(command: Of<"step">, p: OwnContext, scope: Scope): Promise<Omit<WorkerAnswer, "Op">> {
-    const { Op, Name, Options, Args, Checkpoint, Handling = false, Place } = command;
+    const { Op, Name, Options, Args, Checkpoint, Handling = false, KeyOf, Place } = command;
     const { run } = this.#instance;
     let notes: object | undefined;
     const onEnded = ({ Writes }: Ended) => {
       if (open?.kind === "step" && Writes !== undefined) open.call = { ...open.call, writes: Writes };
     };
     const attempt = async (context: StepContext) => {
-      const ended = await this.#outside.attempt({ op: Op, entry, onEnded }, context);
+      const owner = KeyOf === undefined || KeyOf === Op ? undefined : this.#branches.operation(KeyOf)?.work;
+      const key = owner && keyOfStep(this.#instance, owner);
+      const ended = await this.#outside.attempt({ op: Op, entry, key, onEnded }, context);
       notes = ended.Notes;
       return fromWire(ended.Value);
     };
@@ -236,6 +241,8 @@ export class Commands {
     const running = p.step(Name, attempt, options);
     const entry = lastOp(scope);
     const open = run.open.get(entry);
+    const operation = KeyOf === Op ? this.#branches.operation(Op) : undefined;
+    if (operation) operation.work = { op: entry, is: labelOf({ kind: "step", name: Name }), input: Args };
     if (Checkpoint) step(run, { kind: "checked" });
     if (open?.kind === "step" && Args !== undefined) {
       open.call = { args: Args };

@@ -131,6 +131,8 @@ export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
       readonly Args?: string;
       readonly Checkpoint?: boolean;
       readonly Handling?: boolean;
+      /** The step whose idempotency key this one gets. A step that names itself offers its key to later ones. */
+      readonly KeyOf?: string;
     }
   | {
       readonly Do: "select";

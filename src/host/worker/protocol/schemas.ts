@@ -99,6 +99,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
       Args: { ...name, maxLength: 64 },
       Checkpoint: flag,
       Handling: flag,
+      KeyOf: name,
     },
   ),
   select: object({ Op: name, Cases: listOf(wireCase) }, { Choice: oneOf("random", "order"), Group: name }),
