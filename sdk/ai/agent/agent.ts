@@ -41,92 +41,34 @@ const parallelCallsMax = 64;
  * @throws Failure if a model call has failed for good, with the HTTP status, `model` or `too_large` as its code;
  * `tool_context`; `cancelled`
  * @remarks
- * A run can call it many times. If several agents of a run execute at once, let at most one publish, and make the
- * others `silent`.
+ * These options work as in `streamText`, and any other one pauses the run. Their functions execute inside steps, and
+ * are called again in each attempt.
  *
- * **Model calls**
+ * - Prompt: `instructions`, `system`, `allowSystemInMessages`, `experimental_download`, `prepareStep`,
+ *   `runtimeContext`.
+ * - Model: `maxOutputTokens`, `temperature`, `topP`, `topK`, `presencePenalty`, `frequencyPenalty`, `stopSequences`,
+ *   `seed`, `reasoning`, `providerOptions`, `headers`.
+ * - Tools: `toolApproval`, `toolChoice`, `activeTools`, `toolOrder`, `toolsContext`, `repairToolCall`,
+ *   `toolCallConcurrency`, `experimental_sandbox`.
+ * - Both: `timeout`, `experimental_transform`, `telemetry`, `include`.
+ * - Callbacks: `onChunk`, `onWarning`, `onLanguageModelCallStart`, `onLanguageModelCallEnd`, `onToolExecutionStart`,
+ *   `onToolExecutionEnd`.
  *
- * - Each call is a step named `model`, which stores its own answer and usage.
- * - It is retried after 408, 409, 429, 5xx, a broken stream, or an answer that does not fit `output` or `toolChoice`.
- *   The header `retry-after` lengthens the backoff, up to an hour, and that attempt counts too.
- * - It is not retried after other statuses, or for an invalid request, such as `context_length_exceeded`. With the code
- *   `model`, `details.refused` is true if the content of the request is the cause.
- * - An error keeps only the status and 300 characters of the message. It has no URL, header or request body, which
- *   could hold a key.
- *
- * **Tool calls**
- *
- * - The calls of one answer execute in parallel, 64 at a time. Each is a step named `tool NAME`, or an activity.
- *   `options.abortSignal` aborts when the run is cancelled.
- * - The error of a tool goes to the model. If the model repeats the call with the same input after an error that is no
- *   `Failure`, the call has the same idempotency key.
- * - A `TypeError`, `RangeError`, `ReferenceError` or `SyntaxError` without a `cause` is a bug, and pauses the run. A resume repeats the
- *   call with its key.
- * - An output must be a value that a run can store. Otherwise the model gets an error, which says that the tool has run.
- * - If `execute` is an async generator, the page shows each value as a preliminary result, and the model gets only the
- *   last. After 1,024 values or 1 MiB, the stream has only the latest one, at most once a second.
- * - No call begins once the cancellation of the run is stored, apart from the time of one request. But the worker of an
- *   activity can take a waiting task until a worker of the agent has seen the cancellation. And `serve` without
- *   endpoints sees it only in its next call.
- * - A deployment may change the tools of an open run. If a tool is gone, or its new schema refuses a waiting call, the
- *   model gets an error.
- * - Without a store for large values, an output or an answer has at most 3.5 MiB, or 2.5 MiB with a codec. Above that,
- *   the model gets an error instead of the output, and an answer fails with `too_large`.
- *
- * **Approval**
- *
- * - `toolApproval` has `"user-approval"`, `"approved"`, `"denied"` or a function for each tool, or one function for
- *   all. If a function returns an unknown value, such as `true`, the model call fails, and no tool executes.
- * - The signal `true` or `{ "approved": true }` executes the tool. `{ "approved": false, "reason": "…" }` denies the
- *   call, and the model learns why.
- * - Copy the ID of the request from the stream, the timeline or `slct run why`. It has a random part, and so has the
- *   ID of each call of an agent with approvals.
- * - The chunk `tool-approval-response` has `by`, the verified sender of the decision. `chatHandler` leaves it out.
- * - A reset or a fork that keeps the decision repeats the approved call.
- * - A request uses no slot of `toolCallConcurrency`, and does not expire while another call of its answer executes.
- * - A deployment may change `approvalTimeout`, `toolApproval`, `toolCallConcurrency` and `stepsMax`. The new values
- *   count from the next model call.
- *
- * **The stream `ui`**
- *
- * The message consists of `UIMessageChunk`s from `start` to `finish`. It ends with `error` if the model call fails, and
- * with `abort` after a cancellation or the timeout of a scope. It has no end if the run is terminated, or if the agent
- * loses a select. A repeated model call begins with `reset-step`, which removes the words of the failed attempt.
- *
- * The stream has a note instead of a tool's output above 256 KiB, while the model gets all of it. Any other chunk above
- * 512 KiB comes in pieces of the type `data-slct-piece`, with `data: { text, isLast }`. Their texts together are the
- * JSON of that chunk, and `chatHandler` joins them. In an answer that asks for an approval, the transient chunk
- * `data-slct-without-code` names each call of a tool without `execute`, and `chatHandler` ends that call with an error.
- *
- * **Options of `streamText`**
- *
- * These options work as in `streamText`. Their functions execute inside steps, so they may do anything, and are called
- * again in each attempt.
- *
- * - For the prompt, there are `instructions`, `system`, `allowSystemInMessages`, `experimental_download`, `prepareStep`
- *   and `runtimeContext`.
- * - For the model, there are `maxOutputTokens`, `temperature`, `topP`, `topK`, `presencePenalty`, `frequencyPenalty`,
- *   `stopSequences`, `seed`, `reasoning`, `providerOptions` and `headers`.
- * - For tools, there are `toolApproval`, `toolChoice`, `activeTools`, `toolOrder`, `toolsContext`, `repairToolCall`,
- *   `toolCallConcurrency` and `experimental_sandbox`.
- * - For both, there are `timeout`, `experimental_transform`, `telemetry` and `include`.
- * - The callbacks are `onChunk`, `onWarning`, `onLanguageModelCallStart`, `onLanguageModelCallEnd`,
- *   `onToolExecutionStart` and `onToolExecutionEnd`.
- *
- * Any other option, such as `stopWhen` or `maxRetries`, pauses the run with an error that says what to use instead.
  * These things differ from `streamText`:
  *
- * - `timeout.totalMs` and `timeout.stepMs` limit each attempt, not their sum. For a deadline of the whole agent, use
- *   `p.scope`.
- * - Each model call and each tool call is an operation of its own for `telemetry`, `onChunk` and
- *   `experimental_transform`.
- * - An activity gets only its input. Timeouts for tools apply to it, but contexts, callbacks and transforms do not.
+ * - `timeout.totalMs` and `timeout.stepMs` limit each attempt. For a deadline of the whole agent, use `p.scope`.
+ * - Each call is an operation of its own for telemetry, `onChunk` and transforms. An activity gets only its input and
+ *   the timeouts for tools.
  * - A `tool-approval-response` in `messages` does not execute its tool.
- * - The instructions and messages that `prepareStep` returns are stored. Its contexts, sandbox, headers and provider
- *   options are not. After a crash or a long wait, the worker calls `prepareStep` again with the same `stepNumber` to
- *   get them.
- * - A change that a tool makes to its context is not stored. The `steps` of `prepareStep` lack the request, the
- *   response headers and the approvals.
+ * - Only the instructions and messages of `prepareStep` are stored. After a crash or a long wait, it is called again
+ *   with the same `stepNumber`. A change that a tool makes to its context is not stored.
+ *
+ * The stream `ui` has `UIMessageChunk`s from `start` to `finish`, `error` or `abort`. It has no end if the run is
+ * terminated, or if the agent loses a select. A repeated model call begins with `reset-step`. A tool's output above 256
+ * KiB is shown as a note, and its preliminary results come once a second after 1,024 values or 1 MiB. Any other chunk
+ * above 512 KiB comes as `data-slct-piece`s with `data: { text, isLast }`, whose texts together are its JSON.
+ * `data-slct-without-code` names a call of a tool without `execute`.
+ * @see docs/sdk/agents.md
  */
 export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefined>(
   p: RunContext,

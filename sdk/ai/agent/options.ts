@@ -88,7 +88,10 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   readonly toolSteps?: { readonly [Name in keyof NoInfer<Tools>]?: StepOptions };
   /** The ID of the answer in the stream `ui`. Default: a UUID. */
   readonly messageId?: string;
-  /** Publishes nothing on the stream `ui`. A call that needs an approval still waits for its signal, but no page shows it. */
+  /**
+   * Publishes nothing on the stream `ui`. Of several agents that execute at once in a run, let only one publish. A call
+   * that needs an approval still waits for its signal, but no page shows it.
+   */
   readonly silent?: boolean;
   /** This has no effect, because contexts are never stored. */
   readonly storesContexts?: false;
@@ -118,7 +121,7 @@ export interface AgentResult<Output = undefined> {
   readonly text: string;
   /** The new messages of the assistant and the tools, to be appended to the chat. */
   readonly messages: ModelMessage[];
-  /** The sum over all model calls. Failed attempts are left out, although the provider may bill them. */
+  /** The sum over all model calls. Failed attempts are left out. */
   readonly usage: AgentUsage;
   /**
    * The reason with which the last model call has finished. It is `tool-calls` if `stepsMax` or an open call has

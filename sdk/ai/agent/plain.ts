@@ -1,5 +1,5 @@
 /**
- * Values as models and pages get them, which know no forms.
+ * Values as models and pages get them: plain JSON, without the marks by which the SDK stores dates, bytes and classes.
  */
 import type { ModelMessage } from "ai";
 import { withDateStrings } from "../../../migrations/runs/values.js";

@@ -40,7 +40,10 @@ export interface ModelAnswer {
   readonly calls: readonly Call[];
   /** The provider runs a tool whose result comes with a later call. */
   readonly isDeferred?: true;
-  /** The model has refused the whole chat, and has answered without its suspects. Later calls leave them out too. */
+  /**
+   * The model has refused the whole chat, and has answered a request without the parts that may have caused that. Later
+   * calls leave them out too.
+   */
   readonly lacksSuspects?: true;
   readonly output?: unknown;
   /** This field is set only with `prepareStep`. */

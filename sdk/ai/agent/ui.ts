@@ -2,7 +2,7 @@
  * Publishes chunks of the AI SDK on the stream `ui`.
  *
  * A model call publishes as it goes, and `reset-step` takes that back. Every other chunk states a fact that is stored
- * already, and has a step of its own: see {@link announce}.
+ * already, and is published exactly once by a step of its own.
  */
 import type { UIMessageChunk } from "ai";
 import type { Json } from "../../../protocol/http/responses.js";

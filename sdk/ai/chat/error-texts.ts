@@ -8,8 +8,6 @@ export interface ChatHandlerOptions {
   /**
    * Returns the text that the page gets for the error of a tool or of its input. The argument has only the message of
    * that error. Without this option, the page gets the text "The tool has failed."
-   * @remarks
-   * The model always gets the real text.
    */
   readonly onError?: ((error: Error) => string) | undefined;
 }

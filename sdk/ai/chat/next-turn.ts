@@ -69,7 +69,10 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
   if (last) await stopIfRevived(chat, last);
 }
 
-/** A repair may have revived the turn just before it got its successor. runs/requests/rewind/later-turns.ts refuses later ones. */
+/**
+ * A repair may have reopened the turn just before its successor started. Once that exists, repairs of the turn are
+ * refused.
+ */
 async function stopIfRevived(chat: Chat, turn: Turn): Promise<void> {
   const run = await chat.client
     .run(turn.runId)

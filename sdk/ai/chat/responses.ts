@@ -1,5 +1,6 @@
 /**
- * The server's side of a durable chat: it turns the requests of posts.ts into calls of turns.ts. It keeps nothing in memory.
+ * The server's side of a durable chat: it turns the GET and POST requests of a page into starts, reads, decisions and
+ * cancellations of the chat's runs. It keeps nothing in memory.
  */
 import type { UIMessage } from "ai";
 import type { Client } from "../../client.js";
@@ -22,54 +23,15 @@ const headers = { "cache-control": "no-store, no-transform", "x-content-type-opt
  * Makes the handler for the GET and POST requests of a `DurableChatTransport`. Each turn of a chat is one run of
  * `workflow`, which gets the messages so far and calls `runAgent`.
  *
- * The handler checks no rights: a request can read and control the chat with the key `chat`, and no other. So
- * authenticate first, and make the user a part of the key. A key has up to 100 letters, digits, `_`, `-` and `.`.
+ * The handler checks no rights: a request can read and control the chat with the key `chat`. A key has up to 100
+ * letters, digits, `_`, `-` and `.`.
  *
  * It throws errors that are neither the page's fault nor an outage of the cluster, such as `forbidden`.
  * @remarks
  * The third argument of the handler has options for the run: `labels`, `headers`, `priority`, `timeout`, and `callback`
- * for `serve`.
- *
- * **A new message after a broken turn**
- *
- * - If the last turn is paused, the message cancels it, and its compensations execute. If its code is broken, it ends
- *   with the problem `owed`. If no worker has its version, it stays open until one compensates it.
- * - If the turn has not ended 10 s after its cancellation, it is left to end by itself. The chat keeps its running
- *   calls as errors: "It may have had its effect".
- * - If the turn was stopped or has failed while a tool executed, the page and the model get the result that the tool
- *   has returned.
- * - If the turn was retried or reset, its newest answer counts. If it was deleted, the chat continues after the turn
- *   before it, once the page is reloaded.
- *
- * Only the last turn can be retried, reset or forked, because no page would show the tool calls of an earlier one. A
- * retry by filter lists the earlier turns as refused. You can still finish their failed compensations.
- *
- * **Refused requests**
- *
- * After a turn that has failed because the model refused its request (400, 413, 415, 422 or `details.refused`), the
- * next turn first sends the whole chat. If the model refuses that too, the same step sends a second request without the
- * suspects. These are the messages of the user in those turns, and long outputs of their last tools. After two such
- * turns in a row, the answer before them is a suspect too.
- *
- * If the second request succeeds, the answer has a part of the type `data-slct-left-out`, with
- * `data: { messageIds, toolCallIds }`. Show it in your page. The chat itself keeps everything, and the next turn sends
- * all of it again.
- *
- * A chat that has outgrown the context of the model is refused in every turn. Shorten `messages` in your workflow, or
- * in `prepareStep`. If you copy messages, keep their fields `toldToModel`, `refusedByModel` and `approvalOfModel`,
- * which record what the model has seen.
- *
- * **How a chat is stored**
- *
- * - The turns share one history, which has each message once. So a turn costs its own size, however long the chat is. A
- *   worker caches 64 MiB of histories. Do not give the workflow `keep: "result"`.
- * - With a store for large values, a message has at most 32 MiB as JSON, which is a file of 24 MB. Without a store, it
- *   has at most 256 KiB.
- * - A chat has at most 1,000 turns and 100 MiB. The ID of a message has the same form as a key.
- * - A message can have texts, and files as `data:` URLs. Its metadata is dropped. Tools that execute in the browser are
- *   not supported.
- * - With the option `callback`, each turn has its own copy of the chat. Without a store, that copy keeps notes instead
- *   of long outputs above 2 MiB.
+ * for `serve`. With `callback`, each turn has its own copy of the chat, which without a store for large values keeps
+ * notes in place of long outputs above 2 MiB.
+ * @see docs/sdk/agents.md#a-chat-in-the-browser-typescript
  */
 export function chatHandler(
   client: Client,

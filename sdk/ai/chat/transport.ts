@@ -23,7 +23,10 @@ export interface DurableChatTransportOptions {
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** How long to try again while the server cannot be reached. Then the chat shows an error. Default 120,000. */
   readonly outageMsMax?: number;
-  /** `stop` of `useChat` also cancels the answer. A reload or a closed tab still does not. Default false. */
+  /**
+   * `stop` of `useChat` also cancels the answer, even when its component unmounts. A reload or a closed tab still does
+   * not. Default false.
+   */
   readonly stopsModel?: boolean;
 }
 
@@ -72,19 +75,7 @@ const passingStatuses = [408, 429, 502, 503, 504];
 /**
  * Connects `useChat` to a `chatHandler` on your server. Give `useChat` the messages of {@link load} and `resume: true`.
  * Among the options of a request, only `headers` are sent.
- * @remarks
- * - At a request for approval, the chat becomes `ready` and holds no connection when nothing else executes.
- * - `addToolApprovalResponse` works with `sendAutomaticallyWhen` of the AI SDK, which holds a decision back until all
- *   other calls have ended or are decided.
- * - After `stop`, the page and the model learn which tool calls have not run. `useChat` also calls its own `stop` when
- *   its component unmounts, which matters with `stopsModel`.
- * - If `setMessages` removes messages, the next message removes them on the server too. Other changes of old messages
- *   are not sent.
- * - If another tab has added a turn, a message from this tab is refused. Reload, or call
- *   `setMessages(await transport.load(id))` and `resumeStream()`.
- * - If the run is reset while the page reads its answer, and a part of that answer is void, the chat shows an error. A
- *   reload shows the new answer.
- * - For a failed or paused run, the chat shows an error without details.
+ * @see docs/sdk/agents.md#a-chat-in-the-browser-typescript
  */
 export class DurableChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
   /** Tells `useChat` that a resumed stream gives the answer from its beginning. */
@@ -104,8 +95,8 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   }
 
   /**
-   * Cancels the answer, whose stream then ends. Without `stopsModel`, `stop` of `useChat` only disconnects, as a reload does.
-   * An answer that waits for an approval has no open stream: call `resumeStream` to show its end.
+   * Cancels the answer, whose stream then ends. An answer that waits for an approval has no open stream: call
+   * `resumeStream` to show its end.
    */
   async stop(chatId: string): Promise<void> {
     const turn = await this.#lastTurn({ chatId });
@@ -113,11 +104,9 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   }
 
   /**
-   * Sends the decision about a request for approval at once, even while the answer streams or other tools execute. The page
-   * then shows the rest of the answer. It resolves when the server has the decision.
+   * Sends the decision about a request for approval at once, even while the answer streams or other tools execute.
    *
-   * Only the first decision counts. If another tab was faster or the answer has ended, this one has no effect, and the page
-   * shows what has happened instead.
+   * Only the first decision counts.
    * @throws Error if the server refuses it, because the page is out of date
    */
   async decide(

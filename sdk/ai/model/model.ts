@@ -24,8 +24,8 @@ import { streamText, toUIMessageChunk } from "../package.js";
 type Part = TextStreamPart<ToolSet>;
 
 /**
- * The model gets the whole chat. Only if it refuses that, does it get a second request without the suspected parts: see
- * suspects.ts.
+ * The model gets the whole chat. Only if it refuses that, does it get a second request without the parts that were new
+ * in the requests which it has refused.
  */
 export async function callModel(round: Round, ids: CallIds, step: StepContext): Promise<ModelAnswer> {
   const { options } = round;
