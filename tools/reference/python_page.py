@@ -24,7 +24,8 @@ This page lists every public name of the package `slct`. It is generated from th
 [Workflows and steps](../sdk/guide.md) and the pages after it have the main rules, with examples.
 
 A `Duration` is a number of seconds or a `timedelta`. A `datetime` needs a time zone. You can await a `Pending[T]` or,
-in a workflow, a `Case[T]`. Where a method raises a code such as `ended`, it raises an `SlctError` with that `code`."""
+in a workflow, a `Case[T]`. Where a method raises a code such as `ended`, it raises an `SlctError` with that `code`.
+Signatures leave out a type that the default shows, `| None` before the default `None`, and the result `None`."""
 
 SECTIONS = {
     "Workflows and steps": [
@@ -71,6 +72,12 @@ ALIASES = {
 INTERNAL = {"declare", "declaration", "arguments", "returns", "result_hint", "get_response", "stream_response"}
 """Methods that only the package or the OpenAI Agents SDK calls."""
 
+CONSTRUCTED = {"Limit", "Schedule", "Batch", "Debounce", "Retry", "Need", "Done", "Codec", "Task"}
+"""The dataclasses that programs create. Programs only read the others, so their defaults do not matter."""
+
+OPAQUE = {"Case"}
+"""The dataclasses whose fields only the package reads."""
+
 
 @dataclass(frozen=True)
 class Module:
@@ -115,10 +122,18 @@ def public_names() -> Iterator[tuple[Module, str, str]]:
             yield read(homes.get(name, entry)), prefix, name
 
 
+def parameter(name: str, hint: str, default: str = "") -> str:
+    if not default:
+        return f"{name}: {hint}" if hint else name
+    if hint in ("Any", "object", "bool", "int", "str"):
+        return f"{name}={default}"
+    return f"{name}: {hint.removesuffix(' | None') if default == 'None' else hint} = {default}"
+
+
 def parameters_of(module: Module, arguments: ast.arguments, skipped: int) -> list[str]:
     def written(one: ast.arg, default: ast.expr | None = None, stars: str = "") -> str:
-        hint = f": {module.hint_of(one.annotation)}" if one.annotation else ""
-        return stars + one.arg + hint + (f" = {module.text_of(default)}" if default else "")
+        hint = module.hint_of(one.annotation) if one.annotation else ""
+        return parameter(stars + one.arg, hint, module.text_of(default) if default else "")
 
     positional = [*arguments.posonlyargs, *arguments.args]
     defaults = [None] * (len(positional) - len(arguments.defaults)) + arguments.defaults
@@ -135,9 +150,7 @@ def parameters_of(module: Module, arguments: ast.arguments, skipped: int) -> lis
 
 def signature(head: str, parameters: Sequence[str], tail: str = "") -> str:
     line = f"{head}({', '.join(parameters)}){tail}"
-    return (
-        line if len(line) <= COLUMNS else "".join([f"{head}(\n", *(f"    {one},\n" for one in parameters), f"){tail}"])
-    )
+    return line if len(line) <= COLUMNS else "\n".join([f"{head}(", *(f"    {one}," for one in parameters), f"){tail}"])
 
 
 def prose_of(docstring: str | None, owner: str) -> str:
@@ -150,7 +163,8 @@ def prose_of(docstring: str | None, owner: str) -> str:
 
 
 def entry_of(heading: str, code: str, prose: str) -> str:
-    return f"{heading}\n\n```python\n{code}\n```\n\n{prose}" if code else f"{heading}\n\n{prose}"
+    shown = f"```python\n{code}\n```" if "\n" in code else f"`{code}`"
+    return f"{heading}\n\n{shown}\n\n{prose}" if code else f"{heading}\n\n{prose}"
 
 
 def function_entry(heading: str, module: Module, nodes: Sequence[ast.stmt], skipped: int = 0) -> str:
@@ -163,9 +177,10 @@ def function_entry(heading: str, module: Module, nodes: Sequence[ast.stmt], skip
         return entry_of(heading, f"{last.name}: {returns}", prose)
     # The methods of clients and handles are made of generators, which return a `Call`.
     returns = re.sub(r"^Call\[(.*)\]$", r"\1", returns).replace("Started", "Run")
-    keyword = "async def" if isinstance(last, ast.AsyncFunctionDef) else "def"
-    head = "".join(f"@{one}\n" for one in decorators) + f"{keyword} {heading.split('.')[-1]}"
-    return entry_of(heading, signature(head, parameters_of(module, last.args, skipped), f" -> {returns}"), prose)
+    keyword = "async " if isinstance(last, ast.AsyncFunctionDef) else ""
+    head = "".join(f"@{one}\n" for one in decorators) + keyword + heading.split(".")[-1]
+    tail = "" if returns == "None" else f" -> {returns}"
+    return entry_of(heading, signature(head, parameters_of(module, last.args, skipped), tail), prose)
 
 
 def members_of(node: ast.ClassDef) -> list[ast.stmt]:
@@ -200,10 +215,19 @@ def documented(body: Sequence[ast.stmt]) -> dict[str, str]:
 
 def fields_of(module: Module, node: ast.ClassDef) -> str:
     fields = [one for one in node.body if isinstance(one, ast.AnnAssign) and not re.match(r"_\w", name_of(one))]
-    # Of `field(…)`, only the default matters to a reader.
-    lines = [re.sub(r"field\(default=(\w+).*", r"\1", module.text_of(one)) for one in fields]
-    lines = [re.sub(r" = field\(.*", "", re.sub(r"field\(default_factory=dict.*", "{}", one)) for one in lines]
-    return "\n    ".join([f"class {node.name}:", *lines]) if lines else ""
+    if node.name in CONSTRUCTED:
+        return signature(node.name, [field_parameter(module, one) for one in fields])
+    lines = [f"{name_of(one)}: {module.hint_of(one.annotation)}" for one in fields]
+    return "\n    ".join([f"class {node.name}:", *lines]) if lines and node.name not in OPAQUE else ""
+
+
+def field_parameter(module: Module, field: ast.AnnAssign) -> str:
+    hint = module.hint_of(field.annotation)
+    default = field.value
+    if isinstance(default, ast.Call):  # Of `field(…)`, only the default matters to a reader.
+        default = next((one.value for one in default.keywords if one.arg in ("default", "default_factory")), None)
+    shown = re.sub(r"^dict\b.*", "{}", module.text_of(default)) if default else ""
+    return "*" if hint == "KW_ONLY" else parameter(name_of(field), hint, shown)
 
 
 def class_entry(heading: str, module: Module, node: ast.ClassDef) -> str:
