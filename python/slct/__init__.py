@@ -1,8 +1,8 @@
 """Workflows, activities and the client for slct, a service for durable workflows.
 
-What is read equals what was written, in type and content. That holds for inputs, results, signals, channels, variables
-and all other values. One that cannot be stored raises `invalid_value` with its path, such as `input.items[2].price`,
-before anything is sent. As the result of a step or an activity, it pauses the run that gets it. These can be stored:
+What is read equals what was written, in type and content. A value that cannot be stored raises `invalid_value` with its
+path, such as `input.items[2].price`, before anything is sent. As the result of a step or an activity, it pauses the run
+that gets it. These can be stored:
 
 - `None`, `bool`, `str`, `bytes`, and each `int` and `float`. A `memoryview` comes back as `bytes`.
 - `Decimal`, `UUID`, `date`, `time`, `datetime`, `timedelta`, paths and enums. Of the classes for time zones, only
@@ -25,22 +25,16 @@ A type hint converts and validates each value that does not have that type yet, 
 - `datetime` accepts ISO 8601 with a zone, and `timedelta` a number of seconds. An enum or a `Literal` accepts a value.
 - A dataclass or a `TypedDict` ignores unknown fields, and a missing optional one is `None`. JSON cannot set a field
   with `init=False`. Pydantic reads a field by its aliases, and by the key with which it is sent.
-- A union takes the first type that fits, but among classes the one that ignores the fewest fields. So
-  `FullRefund | PartRefund` reads an object with `cents` as a `PartRefund` if only that class has this field. If all its
-  types are classes of pydantic, pydantic chooses.
+- A union takes the first type that fits, but among classes the one that ignores the fewest fields. If all its types are
+  classes of pydantic, pydantic chooses.
 - A workflow or an activity refuses an instance of another class that it knows, such as a `Reject` for an `Approve`.
 
 Hints can be nested, generic, or `type` aliases. Pydantic checks its own types and constraints anywhere in a hint, so
 `list[PositiveInt]` refuses `[-5]`. A worker raises `TypeError` at its start if no input can fit a hint.
 
-Inputs, results, signals, requests, replies, promises and the state of a loop can be large values: see
-docs/sdk/values.md#large-values.
-
-- A value above 100 MiB, or above about 4 MiB without a store, raises `too_large`.
-- If the store is down, a client tries for `retry_for`, and raises `no_store`. A worker keeps its lease and waits.
-- If the store lacks a value or has damaged it, a client raises `bad_answer`. A run is paused, and the task of an
-  activity is released.
-- A worker holds a value several times while it converts it. A result of 100 MiB can take over 600 MiB of memory.
+A value above 100 MiB, or above about 4 MiB without a store, raises `too_large`. If the store is down, a client tries
+for `retry_for`, and raises `no_store`. If the store has lost a value, a client raises `bad_answer`, a run is paused,
+and a task is released. See docs/sdk/values.md#large-values.
 
 PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package before pytest loads its plugin.
 """

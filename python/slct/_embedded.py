@@ -48,9 +48,7 @@ def embed(
 ) -> "Embedded":
     """Finds the node of a folder, or starts it. Blocks until the node serves, which takes about a second.
 
-    The node is started again after a crash, and stops 10 s after the last program that uses it. A running node with
-    other options, key files or credentials, or from another installation, is replaced. A call without options takes
-    the running node as it is.
+    See docs/embedded.md.
 
     Args:
         dir: The folder of the node's data. It is created if it is missing.

@@ -48,17 +48,10 @@ class Failure(Exception):
     In the error of a run, `class_name` is the class of what its code threw, and `frames` says where: the innermost call
     comes first.
 
-    A printed traceback shows those frames after your own, and `__cause__` is the cause of the original exception. A
-    retry finds the operations that have led to a failure through `__cause__`, `__context__` and exception groups.
+    A retry finds the operations that have led to a failure through `__cause__`, `__context__` and exception groups.
 
-    A workflow gets a subclass from a step or a child as that class, even in a replay, but its constructor is not
-    called. It keeps the public attributes that can be stored. They are stored in its details under the key
-    `~attributes`, and converted by their hints in the class or its constructor. The failure of an activity keeps its
-    class and its `details`, but no other attributes.
-
-    If another exception ends a step, the workflow gets a Failure that also has the classes of that exception, so
-    `except ConnectionError` catches it. It has the message, but none of the attributes. Its `code` is the name of the
-    class. From an activity, such an exception arrives as a plain Failure.
+    A workflow gets a subclass as that class, but its constructor is not called. It keeps the public attributes that can
+    be stored. Any other exception of an activity arrives as a plain Failure. See docs/sdk/guide.md#errors.
     """
 
     # The constructor of a subclass may set none of these.

@@ -37,8 +37,7 @@ def tracing(tracer: trace.Tracer | None = None) -> Interceptor:
 
     It uses the global propagator, and by default a tracer of the global provider.
 
-    A run has the same spans as in TypeScript, and a replay repeats none. Your own spans in a step or an activity nest
-    under its span. Make no spans in workflow code, because each replay would make them again.
+    Make no spans in workflow code, because each replay would make them again.
     """
     return _Tracing(tracer or trace.get_tracer("slct"))
 

@@ -53,11 +53,7 @@ class Selectable(Generic[Value]):
 
 @dataclass(frozen=True)
 class Case(Selectable[Value | None], Generic[Value]):
-    """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` return one.
-
-    A workflow also has the cases `inbox`, `request`, `call`, `result` and `idle`, and can await a case alone. Do not
-    create a `Case` yourself.
-    """
+    """One thing that `select` can wait for, such as the result of `recv` or `after`. A workflow can await it alone."""
 
     op: Literal["recv", "send", "time", "default", "take", "inbox", "request", "result", "result_of", "idle"]
     # The name of a channel, a signal, a request, an operation or a run.
@@ -103,17 +99,11 @@ class Received:
 class Selected(Generic[Value]):
     """The result of a select. `tag` is the keyword of the case that has fired.
 
-    After a receive, `value` and `ok` are as in `Received`. After a send, a timer or `otherwise`, they are None and
-    true. The `value` of a take is its `Place`. `headers` are those of a signal or a request. If the keyword has a
-    list of cases, `index` is the position in that list, and otherwise None.
+    After a receive, `value` and `ok` are as in `Received`. The `value` of a take is its `Place`. After a failed call,
+    child or promise, `ok` is false and `value` is the Failure. `index` is the position in a list of cases.
 
-    After a receive in a workflow, `sender` is the ID of the run that has sent the value, or None for a client.
-    After a signal or a request, `by` is the name of the token or the person that has sent it, as the node has verified
-    it. It is None if no node has, as in a cluster without tokens, or if a workflow has sent it.
-
-    For a type checker, `value` is None or the value of any of the cases. Narrow it with `is None`, `isinstance` or a
-    pattern such as `case slct.Selected("pay", str(card))`. That type holds if `ok` is true, so test `error` first if a
-    case is a call, a child or a promise.
+    A signal or a request has `headers`, and its verified sender in `by`: see docs/sdk/waiting.md#who-has-sent-it. After
+    a receive in a workflow, `sender` is the ID of the sending run, or None for a client.
     """
 
     tag: str
@@ -145,9 +135,7 @@ class Selected(Generic[Value]):
     def receiver(self) -> Case[str | None]:
         """After a send with `receipt=True`: the ID of the run that has the value for good, or None for a client.
 
-        Await it, or use it as a case. It resolves when that run's code has got the value and that is stored, which
-        does not say that any work has succeeded. It raises the Failure `unread` if that run ends with the value before
-        that. If that error fails this run, its retry sends the value again.
+        Raises the Failure `unread` if that run ends first. See docs/sdk/waiting.md#senders-and-receipts.
         """
         receipt: Case[str | None] | None = vars(self).get("__receipt")
         if receipt is None:

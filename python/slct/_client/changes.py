@@ -56,10 +56,8 @@ def retry(
 ) -> Call[RetryPlan]:
     """Continues a failed run at its failure, or at `from_`: an `op` or the name of a step. Raises `not_failed`.
 
-    With `now`, the steps of an open run that wait for their next attempt try at once, also in awaited children.
-    `drop_signals` discards the signals that the run has read in the part that it repeats. `force` accepts the risk
-    that a refusal has named. `accept` names the steps and child workflows that may be set aside without it.
-    With the `plan` of a dry run as `if_plan`, each repair raises `plan_changed` if it would now do something else.
+    With `now`, steps in backoff try at once, also in awaited children. `drop_signals` discards the signals that the
+    repeated part has read. See docs/sdk/failed-runs.md for `force`, `accept`, `dry_run` and `if_plan`.
     """
     body = given(From=from_, Reason=reason, DryRun=dry_run, IfPlan=if_plan) | _flags(
         Now=now, DropSignals=drop_signals, Force=force
@@ -81,8 +79,7 @@ def resume(
 ) -> Call[RetryPlan]:
     """Continues a paused run. `resumed` is false if it was not paused. Raises `ended`.
 
-    After `code_changed`, `force` sets aside the work that the code no longer asks for. `accept` allows that only for
-    the steps and child workflows with these names.
+    See docs/sdk/failed-runs.md#resume-after-a-bug.
     """
     body = given(Reason=reason, DryRun=dry_run, IfPlan=if_plan) | _flags(Force=force) | _accepted(accept)
     return (yield from _repair(namespace, id, "resume", body, request_id))
@@ -237,20 +234,11 @@ def change_runs(
 ) -> Call[ChangedRuns]:
     """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
 
-    `where` is a query, which is checked again for each run when its turn comes.
+    `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. `on_progress`
+    is a plain function, which gets each page of at most 100 runs.
 
-    `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. For `retry` and
-    `resume`, `accept` names the steps and child workflows that may be set aside.
-
-    `rate` changes at most this many runs in a time, such as `50/s` or `100/15m`, spread evenly. `on_progress` is a
-    plain function, which gets each page of at most 100 runs.
-
-    The call is not atomic. If it is interrupted, repeat it within a day with the same `request_id`, and each run is
-    changed once. Add the last `cursor` of `on_progress`, and it skips the finished pages, and still leaves out the runs
-    that were started since.
-
-    With the `plan` of a dry run as `if_plan`, a retry or a resume raises `plan_changed` before its first change if it
-    would reach another run, or do something else to one. A plan names at most 10,000 runs.
+    The call is not atomic, so repeat an interrupted one with the same `request_id`. Raises `plan_changed` if `if_plan`
+    no longer holds. See docs/sdk/failed-runs.md#many-runs.
     """
     if verb not in ("cancel", "terminate", "retry", "resume", "tell"):
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")

@@ -21,7 +21,7 @@ def select(
 ) -> Call[Selected[T]]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
-    A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.
+    See docs/sdk/waiting.md#optional-and-computed-cases.
     """
     named = named_cases(cases)
     plain = [one.case for one in named]

@@ -90,9 +90,8 @@ class BaseClient:
             namespace: The namespace of all runs, queues and channels. The default is SLCT_NAMESPACE. An empty string
                 means no namespace.
             token: The default is SLCT_TOKEN.
-            token_file: A file with the token in its first line, in place of `token`. The client reads it again within
-                a second when it changes, so a rotation needs no restart. If it is empty or missing then, the last token
-                stays. The default is SLCT_TOKEN_FILE, which counts more than SLCT_TOKEN.
+            token_file: A file with the token in its first line, in place of `token`. The default is SLCT_TOKEN_FILE.
+                See docs/security.md#rotate-a-token.
             verify: The file of a private certificate authority, or an SSLContext. By default the client trusts the
                 public authorities or SSL_CERT_FILE, and NODE_EXTRA_CA_CERTS.
             retry_for: How long a request is tried while no node serves it. A call that waits has up to 40 s more.
@@ -185,19 +184,13 @@ class Client(BaseClient):
 
     As a context manager, it calls `close` at the end.
 
-    Its responses are dataclasses with the fields of the HTTP API in snake case.
-
-    - A failed request goes to the next node with the same `Request-Id`, so it takes effect once. The client leaves a
-      frozen node after about 3 s, and gives up after `retry_for`.
+    - It repeats a failed request at the next node, and leaves a frozen one after about 3 s. See
+      docs/sdk/guide.md#errors-of-a-client.
     - During an outage, `run.result` and `run.vars` end at most 5 s after their `timeout`. `send`, `recv` and `ask` keep
       trying for `retry_for`, because they may have taken effect.
-    - One background thread does all I/O, so threads and event loops can share a client, even after a `fork`. The client
-      ignores proxy variables.
-    - It sends up to 64 calls such as `start` at once, and queues the others. Time in that queue counts towards
-      `retry_for` only during an outage. A worker's own requests skip the queue.
-    - Calls that can wait, such as `result` and `recv`, skip the queue too. Each holds one connection, so keep their
-      number below the limit of open files (`ulimit -n`).
-    - It works under gevent, where a call blocks only its greenlet. eventlet is not supported.
+    - It works after a `fork` and under gevent, but not under eventlet. It ignores proxy variables.
+    - It sends up to 64 calls at once, and queues the others. A call that waits, such as `result`, instead holds a
+      connection of its own, so keep their number below `ulimit -n`.
     """
 
     if TYPE_CHECKING:
@@ -354,11 +347,8 @@ class Run(Generic[Out]):
     ) -> Any:
         """Sends a request, which the workflow takes with `slct.request(name)`, and returns the reply as `returns`.
 
-        Raises Failure if the workflow refuses the request. After `not_ready` the request has no effect. After `timeout`
-        the run may have taken it: repeat it with the same `request_id`. Also raises `invalid_value`, `unanswered` and
-        `ended`.
-
-        If you gave no `request_id` and a node has responded, the error has it in `details["RequestID"]`.
+        Raises Failure if the workflow refuses the request. After `timeout`, repeat it with the same `request_id`, which
+        is in `details["RequestID"]`. docs/sdk/waiting.md#requests has the other errors.
         """
         space = self.client._namespace
         call = _runs.ask(space, self.id, name, data, returns, timeout=timeout, headers=headers, request_id=request_id)

@@ -197,8 +197,7 @@ class RetryPlan:
     the signals that the run gets again, and `dropped` lists what it does not get again. `warnings` are sentences for
     people.
 
-    A repair returns before a worker has continued the run, so wait for `run.result()` to learn whether it has helped.
-    See docs/sdk/failed-runs.md.
+    A repair returns before a worker has continued the run. See docs/sdk/failed-runs.md.
     """
 
     id: str

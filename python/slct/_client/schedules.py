@@ -68,8 +68,7 @@ class ScheduleInfo:
 def set_schedule(caller: Caller, schedule: Schedule, *, timeout: Duration | None = RESPONSE_SECONDS) -> Call[None]:
     """Creates or changes a schedule. It has no effect if the schedule is unchanged, and does not end a pause.
 
-    A worker with `scheduler=True` or with `schedules` executes each change of a schedule. If none responds within
-    `timeout`, the call raises `not_ready`, and still takes effect when one comes.
+    Each change of a schedule raises `not_ready` if no worker responds within `timeout`, and still takes effect later.
 
     Several waiting changes of a schedule can take effect in any order. A schedule with a function starts that version
     of the workflow, and a schedule with a name starts the newest one.

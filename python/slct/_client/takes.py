@@ -33,8 +33,7 @@ def put_limit(
     """Creates a limit for takes, or changes it at once. It allows `count` at a time, or `count` in each period `per`.
 
     A `count` of None means no limit, and with 0 no take passes. `keys` gives single keys a count of their own, and
-    replaces the earlier `keys`. Raises `exists` if a state with this ID is not a limit, and `not_ready` before cluster
-    version 3.
+    replaces the earlier `keys`. Raises `exists` if a state with this ID is not a limit.
     """
     path = namespace.path("state", name)
     own = {key: {"Count": value} for key, value in (keys or {}).items()}

@@ -33,17 +33,12 @@ class Cluster:
 
     The pytest fixture `slct_cluster` gives each test an empty one.
 
-    A call of `client` that waits moves the time from one timer to the next. That applies to `result`, `ask`,
-    `vars(until=…)`, `subscribe`, `send`, `recv` and `select`. Do not leave such a call in a background task, because it
-    moves the time while your test continues. Without a `timeout`, it raises `not_ready` in these cases:
+    A call of `client` that waits, such as `result`, moves the time from one timer to the next, so do not leave one in a
+    background task. Without a `timeout`, it raises `not_ready` if no timer is left within ten years, after 1,000
+    timers, or if a bug has paused the run.
 
-    - No timer is left within ten years. The error says what each run waits for.
-    - 1,000 timers have fired, as with a schedule. Give a `timeout` to wait longer.
-    - A bug has paused the run. The cause of the error is the exception of your code.
-
-    Time stands still while a step or an activity runs, so a step must not wait for a timer of another run. Time
-    continues without a step that has exceeded its `timeout` or `heartbeat` in real time. To test a long timeout
-    quickly, lower `patience`.
+    Time stands still while a step runs, so a step must not wait for a timer of another run. To test a long `timeout`
+    quickly, lower `patience`. See docs/sdk/testing.md.
     """
 
     def __init__(self, server: Control, seed: int, large_values: bool = False) -> None:
@@ -145,10 +140,8 @@ class Cluster:
         """Runs a workflow many times while workers die, each time in a new cluster. Returns the number of plays.
 
         Raises ExplorationFailed with the shortest plan of faults that it has found. `steps`, `activities`, `batches`
-        and `guard` are as for `worker`. The workers of the test take no part.
-
-        A `scenario` is called once for each execution, so it must reset what it keeps outside of the cluster. After the
-        death of a worker, a run continues only when time moves, so wait with `result` or `vars(until=…)`.
+        and `guard` are as for `worker`. After the death of a worker, a run continues only when time moves, so a
+        `scenario` waits with `result` or `vars(until=…)`. See docs/sdk/testing.md#exploring.
 
         A plan repeats the faults. It does not repeat the values of `slct.random()` and `slct.uuid()`, or the order in
         which concurrent steps end.

@@ -35,7 +35,7 @@ class Server:
     """
 
     def __init__(self, command: Sequence[str] | None = None, *, folders: Sequence[Path] = ()) -> None:
-        """With the small wheel, it looks for `node_modules/.bin/slct` from here and from `folders` upwards."""
+        """With the small wheel, it also looks for `node_modules/.bin/slct` from `folders` upwards."""
         command = [*(command or find_command(folders)), "dev", "--test"]
         env = {name: value for name, value in os.environ.items() if not name.startswith("SLCT_")}
         pipe = subprocess.PIPE

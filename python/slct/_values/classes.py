@@ -28,8 +28,8 @@ _written: WeakValueDictionary[str, type] = WeakValueDictionary()
 def register_form(cls: type[T], *, name: str, write: Callable[[T], object], read: Callable[[Any], T]) -> None:
     """Lets runs store the instances of a class. Call it at the top of a module, in each program that uses them.
 
-    For example: `slct.register_form(Fraction, name="fraction", write=str, read=Fraction)`. A subclass needs its own
-    form. A program that lacks the form gets what `write` has returned.
+    For example: `slct.register_form(Fraction, name="fraction", write=str, read=Fraction)`. See
+    docs/sdk/values.md#your-own-classes.
 
     Args:
         name: It is stored with each value, so never change it. TypeScript can register the same name.

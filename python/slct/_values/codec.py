@@ -38,19 +38,14 @@ class Codec:
 def encrypted(key: bytes, name: str = "1", *, covers: Literal["all", "none"] = "all") -> Codec:
     """Returns a codec that encrypts with AES-GCM, as `encrypted` of the TypeScript SDK does.
 
-    It needs the package `cryptography`, which the extra `encryption` installs.
-
-    A worker uses the codec of its client. It covers all values and the messages of bugs: see
-    docs/sdk/values.md#codecs. The nodes then refuse plain values for its workflows and activities, unless these have
-    `require_codec=False`.
-    To introduce a key without a stop, first give all programs `covers="none"`.
+    It needs the extra `encryption`. To introduce a key without a stop, first give all programs `covers="none"`. See
+    docs/sdk/values.md#codecs.
 
     - The host executes a Python run, so it sees the names, the order and the sizes of its steps, and its seed.
     - A worker that cannot decode a value pauses its run, or releases its task. Give it the key, and resume the run.
     - The limit of a workflow gets its key and weight from the worker. The limit of an activity can have neither,
       because the nodes cannot read the input.
-    - `timeline` and the repairs raise `encoded` for a run that a TypeScript worker has encoded. So does a repair that
-      affects such a child. Use the command with `--codec`.
+    - `timeline` and the repairs raise `encoded` for a run or a child that a TypeScript worker has encoded.
 
     Args:
         key: 16 or 32 raw bytes.

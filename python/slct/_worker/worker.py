@@ -56,27 +56,15 @@ STOP_SIGNALS = signal.SIGTERM, signal.SIGINT
 class Worker:
     """Executes workflows, activities, or both.
 
-    A thread of the worker sends a heartbeat every second. If a C extension holds the interpreter lock for seconds, that
-    thread cannot run, and other workers repeat the step again and again. The worker then logs for how long it was
-    blocked. Set a `lease` that is longer than this time, and do the same for a debugger that stops all threads. A
-    worker that freezes and comes back continues its runs, unless another worker has taken them. After 30 s without a
-    host, it cancels its running steps and activities. For activities, a `lease` replaces that time.
+    After 30 s without a host, it cancels its running steps and activities. For activities, a `lease` replaces that
+    time. It refuses to run under gevent. See docs/sdk/workers.md.
 
     Workflow code, and each step or activity that is an `async def`, share one event loop. So a blocking call in one of
     them stops them all:
 
-    - After 10 s, the worker logs a warning with the blocking frame, takes no new work, and renews no leases. It keeps
-      its session if workflow code blocks, and its tasks while an activity that is a `def` runs.
-    - After 30 s, it logs an error, and stops its heartbeats. Other workers take over its runs and tasks. If workflow
-      code blocks, that run is paused with the line.
-    - When the block ends, the worker takes work again. It keeps the result of a step if no other worker has taken the
-      run. A step or an activity that blocks each worker is paused after ten deliveries.
+    - After 10 s, the worker logs a warning with the blocking frame, and takes no new work until the block ends.
+    - After 30 s, other workers take over its runs and tasks. If workflow code blocks, that run is paused with the line.
     - A `lease` above 30 s replaces the 30 s, and a third of it replaces the 10 s.
-
-    In its metrics, `slct_worker_slots` is the sum of `runs` and `concurrency`. The host reports the numbers,
-    so `slct_worker_running` is up to a second old. Each lost session counts as a failed poll.
-
-    A worker refuses to run in a process whose threads gevent has patched.
     """
 
     _watches_loop = True
@@ -107,19 +95,18 @@ class Worker:
         Args:
             client: Gives the endpoints, the token, the namespace and the codec.
             workflows: All versions that the worker serves, at most 500. They need Python 3.11.
-            schedules: The worker creates or changes these schedules when it starts. It ends the other schedules
-                that a worker has declared for its workflows.
+            schedules: The worker sets these when it starts, and ends the others that workers have declared for its
+                workflows.
             batches: The batches and debounces that the worker serves.
             steps: Functions that replace steps, for tests: `{charge: fake_charge}`.
             hosts: The URLs of its hosts. The default is SLCT_HOSTS, or the endpoints of the client.
             runs: How many runs execute at once, 100 by default. Runs that wait do not count.
             cached: How many runs stay in memory while they wait, 1,000 by default. The others are replayed.
             concurrency: How many activities run at once, over all queues.
-            threads: How many steps that are a plain `def` run at once. Further ones wait, which does not count against
-                their `timeout` and `heartbeat`. A run without a thread gets one all the same, up to `threads + runs`.
+            threads: How many steps that are a plain `def` run at once. See docs/sdk/workers.md#choose-the-size.
             grace: How long steps and activities may continue after a stop.
-            lease: How long a silent worker keeps its tasks, 1 to 3,600 s. It replaces the worker heartbeats. Set it if
-                a function holds the interpreter lock for seconds, or blocks the event loop for more than 30 s.
+            lease: How long a silent worker keeps its tasks, 1 to 3,600 s. Set it if a function or a debugger holds the
+                interpreter lock for seconds, or other workers repeat the step again and again.
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
             guard: With "off", workflow code may read the clock, draw random numbers and do blocking I/O. With "pause",
                 Python 3.11 watches all runs, as later versions do, and its workflow code is several times slower.
@@ -171,20 +158,13 @@ class Worker:
     ) -> Callable[[F], F]:
         """Registers a `def` or an `async def`, by default under its own name.
 
-        It may take the input, which is converted by its type hint, and a `Task`. If it raises `Failure`, the task
-        fails. After any other exception the caller's retry policy applies.
+        It may take the input, which is converted by its type hint, and a `Task`. See docs/sdk/activities.md.
 
-        - The worker finds the `Task` by its hint. It resolves hints in the function's module, so define the class of
-          the input at the top level.
-        - The caller gets the name of the exception's class as `code`. `never` of a retry policy matches that name
-          and those of its base classes. An `ExceptionGroup` counts as the first `Failure` in it, or else as its first
-          error.
-        - The host renews the lease, even while a `def` blocks.
-        - A `timeout` does not count the download of a large input and the upload of a large result. If the download
-          alone takes that long, the worker releases the task.
-        - The function can use `multiprocessing`. A child of `fork` inherits neither the worker's signal handlers nor
-          its connections, so use the `Task` only in the parent.
-        - The worker leaves some tasks to TypeScript workers, such as those whose limit needs code, and logs a warning.
+        - Hints are resolved in the function's module, so define the class of the input at the top level.
+        - The caller gets the name of the exception's class as `code`. An `ExceptionGroup` counts as the first `Failure`
+          in it, or else as its first error.
+        - A `timeout` does not count the transfer of large values.
+        - With `multiprocessing`, use the `Task` only in the parent.
         - To store limits or `require_codec`, the token needs `write slct.limit/`. An activity without `concurrency` and
           `rate` keeps its stored limits.
 
@@ -228,12 +208,8 @@ class Worker:
         The signals in `stop_on` stop it, but only if this is the main thread. A second signal ends the grace period.
         Raises SlctError if the service refuses the first session, as for a wrong token. It outlasts outages.
 
-        After the grace period the call returns, even if a `def` or an `asyncio.to_thread` still blocks. But Python
-        itself waits for a coroutine that ignores its cancellation, for your own executors, and for `to_thread` in your
-        own event loop.
-
-        If the event loop is blocked, the call cannot return. So after a signal of `stop_on`, the worker ends the
-        process with the exit code 1 when the grace period is over and the block has lasted 10 s.
+        After the grace period the call returns, even if a `def` still blocks. If the event loop has then been blocked
+        for 10 s, a signal of `stop_on` ends the process with the exit code 1.
         """
         try:
             asyncio.get_running_loop()
@@ -248,11 +224,8 @@ class Worker:
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
         """Runs the worker like `run`, but with its workflows and coroutines in the current event loop.
 
-        Cancelling the call stops the worker, and a second cancellation ends the grace period. If the program cancels
-        all its tasks, as `asyncio.run` does at its end, the worker at once releases the work of its coroutines to other
-        workers.
-
-        To end it in order, call `worker.stop()`, and await this call.
+        To end it in order, call `worker.stop()`, and await this call. Cancelling the call stops the worker too, and a
+        second cancellation ends the grace period.
         """
         if _gevent.is_active():
             raise RuntimeError("A worker needs real threads. Run it in a process that gevent has not patched")
@@ -307,13 +280,9 @@ class Worker:
     async def lifespan(self, app: object = None) -> AsyncIterator[None]:
         """Runs the worker in the event loop of an application: `FastAPI(lifespan=worker.lifespan)`.
 
-        The start raises if the service refuses the worker, but not during an outage. The end waits for running steps
-        and activities, at most for the grace period.
-
-        If the server handles SIGTERM and SIGINT, as uvicorn does, the worker stops at that signal too. It does not wait
-        for the open responses, so a handler that awaits a run then needs another worker.
-
-        In a lifespan of your own, write `async with worker.lifespan():`. Steps can share the pools of the application.
+        In a lifespan of your own, write `async with worker.lifespan():`. The start raises if the service refuses the
+        worker. The worker stops at the server's SIGTERM or SIGINT, so a handler that still awaits a run needs another
+        worker.
         """
         if self._parts is not None:
             raise RuntimeError("The worker has already been started")

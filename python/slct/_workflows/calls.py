@@ -100,8 +100,7 @@ def call(target: str, input: object = None, *, returns: Any = Any, **options: "U
 def call(target: Any, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Case[Any]:
     """Starts a child workflow, or with `queue` an activity. Await its result, or use that as a case of a select.
 
-    Cancelling the task that awaits it cancels the child. A call that loses a select continues.
-    A run that is cancelled, times out or is terminated cancels all its unfinished calls. Use `spawn` to prevent that.
+    Cancelling the task that awaits it cancels the child. See docs/sdk/children.md#children.
 
     `call`, `spawn`, `promise`, `tell`, `ask` and `cancel` take effect when you call them, even without `await`. The run
     or the loop iteration then waits for them at its end, and raises their errors.

@@ -70,8 +70,8 @@ def check(
 ) -> CheckReport:
     """Blocks until the stored runs are replayed. Raises SlctError if no host can make the check.
 
-    It only reads, and executes no step. `python -m slct check shop.py` does the same with the variables `workflows`,
-    `batches` and `codec` of a module. Its exit code is 1 if a run would break, and 64 or more if it could not check.
+    `python -m slct check shop.py` does the same with the variables `workflows`, `batches` and `codec` of a module. See
+    docs/sdk/changing-code.md#check-before-you-deploy.
 
     Args:
         types: Checks only the workflows with these names.

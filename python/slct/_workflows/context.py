@@ -75,11 +75,7 @@ def scheduled_at() -> datetime | None:
 
 
 def set_vars(**values: object) -> None:
-    """Sets variables, which clients read with `run.vars()`. Other variables keep their values.
-
-    The variables are empty until the run has set them. So give the fields of your type defaults, or wait with
-    `run.vars(until="stage")`.
-    """
+    """Sets variables, which clients read with `run.vars()`. Other variables keep their values."""
     branch = branch_for("slct.set_vars")
     branch.send({"Do": "vars", "Value": encode_with_forms(values, "vars")}, branch.here())
 
@@ -87,19 +83,8 @@ def set_vars(**values: object) -> None:
 def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
     """Registers a compensation: a step or workflow code that is called if the run fails or is cancelled.
 
-    The last compensation runs first. The body of a loop cannot register one.
-
-    If a compensation leaves tasks, the run waits up to a minute for their steps and calls, and then aborts them.
-    Work that has not succeeded by then, and an error that
-    nothing catches, count as a failed compensation. The run does not wait for a timer, a receive, a cancelled task, or
-    a task that `asyncio.wait` has returned as pending.
-
-    The code gets the result of a step that completes although its task is cancelled, so you can register the
-    compensation after its step. In `gather`, a `TaskGroup` or `slct.map`, register it in the task that awaits the step,
-    because these raise if one of their tasks does.
-
-    A step can also have its effect without a result, for example if its worker dies and the run is then cancelled.
-    Only a compensation that you register before the step covers that.
+    In `gather`, a `TaskGroup` or `slct.map`, register it in the task that awaits the step, because these raise if one
+    of their tasks does. See docs/sdk/guide.md#compensation.
     """
     if isinstance(compensation, Workflow):
         raise TypeError(
@@ -136,12 +121,7 @@ def _wrong_arguments(function: Any, args: tuple[object, ...], kwargs: dict[str, 
 
 
 def since(version: str | int) -> bool:
-    """Marks a change that came with `version`.
-
-    It returns false only for a run that had passed such a call before it moved to the new code.
-
-    That run keeps the old branch at every later `since` of this version too. See docs/sdk/changing-code.md.
-    """
+    """Marks a change that came with `version`. See docs/sdk/changing-code.md#mark-a-change."""
     branch, version = branch_for("slct.since"), str(version)
     execution, op = branch.execution, branch.next_op
     is_old = any(one["Version"] == version and op.startswith(one.get("In") or "") for one in execution.older)

@@ -193,25 +193,13 @@ def workflow(
     field whose default changes, such as `default_factory=uuid4`, because each replay would read another value. Such a
     signal or request is refused, and such a result, promise or loop state pauses the run.
 
-    An accepted value stays accepted, even when its `FutureDatetime` has passed. If your own validator or a changed hint
-    refuses it in a replay, the run is paused.
+    If a validator or a changed hint refuses an accepted value in a replay, the run is paused.
 
-    A `Failure` fails the run, and a `TimeoutError` fails it with the code `timeout`. So does an exception group that
-    has only these. Any other exception pauses the run. These mistakes pause it too, and name their line:
+    A `Failure` or a `TimeoutError` fails the run, and so does an exception group that has only these. Any other
+    exception pauses it.
 
-    - Asynchronous I/O, a `Client`, or `asyncio.to_thread` of anything but a step, even if a library catches the error.
-    - The clock of the machine, random numbers and blocking I/O.
-    - Work for a thread or a process.
-    - A coroutine that is never awaited, unless a failure or a cancellation has made it needless.
-    - A step or a loop body that changes a variable which the workflow reads later.
-
-    The worker sees sockets, database drivers, new processes and changes of files. It ignores imports, logs, traces,
-    interceptors and the reading of files. It cannot see other I/O of compiled extensions. Python 3.11 finds clocks,
-    random numbers and queries only in a sample: the first three runs that pass each wait, and then one in 1,000. After
-    one finding it watches every run of that workflow.
-
-    Everything that the code sends between two waits must fit into 4 MiB, without large values. So start many calls with
-    `slct.map`. See docs/guarantees.md#maximum-sizes and docs/python/asyncio.md.
+    Everything that the code sends between two waits must fit into 4 MiB, without large values, so start many calls with
+    `slct.map`. See docs/sdk/guide.md#rules-for-workflow-code and docs/python/asyncio.md.
 
     Args:
         version: Raise it when the code asks for other steps, waits or calls, or in another order.
@@ -278,8 +266,7 @@ Target: TypeAlias = Workflow[Any, Any] | str
 class Schedule:
     """Starts a workflow at an interval, or at the times of a cron expression. See docs/sdk/schedules.md.
 
-    If you give it to a worker, give it to every worker of its workflow. It ends when a worker of that version, or of a
-    higher one, starts without it.
+    Give it to every worker of its workflow, because it ends when one of that or a higher version starts without it.
 
     Args:
         every: The interval, at least a second.

@@ -43,12 +43,9 @@ def loop(body: Callable[[State], State | Done[T]], state: State) -> Pending[T]: 
 def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     """Calls `body` with `state`, and then with what it has returned, until that is `Done(value)`.
 
-    The state is stored between the iterations. A replay skips finished iterations, so a body that changes a
-    variable of the workflow pauses the run, if the code reads that variable later.
+    See docs/sdk/children.md#loops.
 
-    - The body must not share a `Queue` with outer tasks, and cannot use `slct.defer`.
-    - A `Failure` in the body ends the loop. Any other exception pauses the run, even if the code around the loop would
-      catch it.
+    - The body must not share a `Queue` with outer tasks.
     - If the body catches a cancellation, it must return `Done`. Otherwise the loop ends with that cancellation.
       The next wait after the loop raises the cancellation again.
     """

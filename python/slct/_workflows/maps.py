@@ -42,9 +42,7 @@ def map(function: Callable[[Item], T], items: Iterable[Item], *, concurrency: in
 def map(function: Callable[[Any], Any], items: Iterable[Any], *, concurrency: int = 10) -> Any:
     """Calls a step or workflow code for each item, some at a time, and gives the results in the order of the items.
 
-    After the first Failure it cancels the running items, waits for them, and raises that Failure.
-
-    Any other exception pauses the run. The items must be the same in each replay, so they cannot be a set.
+    Raises the first Failure, after it has cancelled the running items. See docs/sdk/children.md#many-items.
     """
     if not isinstance(concurrency, int) or not 1 <= concurrency <= CONCURRENCY_MAX:
         raise ValueError(f"The concurrency of a map is a whole number from 1 to {CONCURRENCY_MAX}: {concurrency!r}")

@@ -17,11 +17,8 @@ VALUE_BYTES_MAX = 256 * 1024
 def publish(stream: str, value: object) -> Pending[None]:
     """Appends a value to a stream of the run, for `run.subscribe`. Await it.
 
-    The stream gets the value exactly once, even after a crash or a replay. If a retry or a reset goes back before this
-    call, the value is published again, and supersedes the earlier one.
-
-    It counts as a step that the timeline hides. So it costs a write, and a new call needs a new version of the
-    workflow. A value that cannot be stored, or that has more than 256 KiB of JSON, pauses the run.
+    It counts as a step, so a new call needs a new version of the workflow. A value that cannot be stored, or that has
+    more than 256 KiB of JSON, pauses the run. See docs/sdk/streams.md#publish.
     """
     if current.get() is None:
         raise RuntimeError("slct.publish works only in workflow code. A step has slct.current_step().publish")

@@ -43,11 +43,7 @@ _LOCAL = Namespace("")
 
 @dataclass(frozen=True)
 class Request(Taken, Generic[T]):
-    """A request that the run has taken. Answer it at once or after some steps. Only the first answer counts.
-
-    The caller gets `unanswered` if the task or the iteration that has taken the request ends without an answer. To
-    answer in other code, return the request from that task. `by` is the verified sender, as in `Selected`.
-    """
+    """A request that the run has taken. `by` is its verified sender. See docs/sdk/waiting.md#requests."""
 
     value: T
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
@@ -75,14 +71,9 @@ def inbox(name: str, returns: Any = Any) -> Case[Any]: ...
 def inbox(name: str, returns: Any = Any) -> Case[Any]:
     """Takes the next signal of this name. It refuses one that does not fit the type `returns`, and keeps waiting.
 
-    If the code cancels or drops a task that has got a signal, the signal returns to its inbox, and the task counts as
-    cancelled. A request returns too, and a cancelled task frees the permit of its take. A signal does not return if the
-    code has seen that its task is done, or if the task has done more than to return it. If nothing reads the result of
-    such a task, the run shows the signal as unread.
-
-    After an outage, an `asyncio.timeout` around `await accept(await slct.inbox("pay"))` may be over when a worker finds
-    the signal. A signal that came after the timeout stays in its inbox. The code gets an earlier one. If the timeout
-    then keeps its step from beginning, the run shows the signal as unread.
+    A signal or a request returns to its inbox if the code cancels a task that has only received it, and has not seen
+    that the task is done. Otherwise the run shows a signal that nothing uses as unread, as it does if an overdue
+    `asyncio.timeout` keeps its step from beginning. See docs/python/asyncio.md#cancellation.
     """
     return Case("inbox", name, returns=returns)
 
@@ -99,8 +90,7 @@ def request(name: str, returns: Any = Any) -> Case[Request[Any]]:
 def idle(duration: Duration) -> Case[None]:
     """A timer that loses to any case of its select that fires before the next commit of the run.
 
-    So a run that returns on it leaves no unread signals in the inboxes of that select. If steps follow the quiet time,
-    select once more with `slct.idle(0)` before you return.
+    So a run that returns on it leaves no unread signals in the inboxes of that select. See docs/sdk/waiting.md#signals.
     """
     return (
         must_be_awaited(Case("idle", after=seconds(duration)), "slct.idle")
@@ -112,12 +102,7 @@ def idle(duration: Duration) -> Case[None]:
 def select(choice: Literal["random", "order"] = "random", /, **cases: Cases[T]) -> Pending[Selected[T]]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
-    A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.
-    For a call, a child or a promise that has failed, `ok` is false, and `error` and `value` are the Failure.
-
-    A signal or a request that does not fit its type is refused, and the select waits for the next one. For such a value
-    of a channel, the select raises `invalid_value`. A step cannot be a case, so race it with `asyncio.wait` or
-    `asyncio.timeout`.
+    Raises `invalid_value` if the value of a channel does not fit its type. See docs/sdk/waiting.md#select.
     """
     if choice not in ("random", "order"):
         raise TypeError(no_case_text({}))

@@ -41,10 +41,7 @@ _bridge = _Bridge()
 
 
 def block(awaitable: Awaitable[T]) -> T:
-    """Stands for `await` in a workflow that is a plain `def`: `slct.block(slct.inbox("go"))`.
-
-    In such a workflow, the body of a loop, the function of a map and a compensation can be a `def` too.
-    """
+    """Stands for `await` in a workflow that is a plain `def`: `slct.block(slct.inbox("go"))`."""
     branch = branch_for("slct.block")
     if _bridge.queues is None:
         raise RuntimeError("slct.block is for a workflow that is a plain def. In a coroutine, write `await`")
