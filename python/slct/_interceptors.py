@@ -94,8 +94,8 @@ class Interceptor:
     def workflow(self, call: WorkflowCall) -> Iterator[None]:
         """Wraps the function of a workflow. It is workflow code, so each replay calls it again.
 
-        It also ends when a waiting run leaves memory, so use `ended` to learn the outcome. The check before a
-        deployment runs no hooks, so do not call functions such as `slct.tell` here.
+        It also ends when a run leaves memory, so use `ended` to learn the outcome. The check before a deployment runs
+        no hooks, so do not call functions such as `slct.tell` here.
         """
         yield
 

@@ -67,7 +67,7 @@ tool_errors.install()
 
 
 class Durable(agents.Model):
-    """A model whose calls are steps. Outside of workflow code it only calls its model.
+    """A model whose calls are steps, and a plain model outside of workflows. See docs/sdk/agents.md#agents-in-python.
 
     **Model calls.** The run stores the model's answer, but not the request. By default a call is retried for about
     an hour, and then pauses the run. `Retry-After` lengthens a pause, up to an hour, and that attempt counts too.
@@ -81,7 +81,7 @@ class Durable(agents.Model):
 
     **Tools** are workflow code:
 
-    - A tool that is a plain `def`, or that does I/O, needs `@slct.step` below `@function_tool`.
+    - A tool that is a plain `def` needs `@slct.step` below `@function_tool`.
     - The model is told of a `Failure` or a `TimeoutError` in a tool, and of its own wrong arguments. To end the agent
       instead, set `failure_error_function=None`. Any other exception pauses the run.
     - If the model repeats a call after an error or a timeout that leaves its effect unknown, its steps keep their
@@ -90,22 +90,16 @@ class Durable(agents.Model):
       returns or raises a `Failure`. If other code has changed the same value meanwhile, the run is paused. Additions to
       a list or a set are merged. An object of a plain class in the context is shared like a client, so a replay loses
       its changes: make it a dataclass.
-    - `run.cancel()` cancels the model call and the tools, and their steps end before the compensations begin. The
-      Agents SDK does not wait for a cancelled tool, so clean up with `slct.defer`, and not in its `finally`.
+    - The Agents SDK does not wait for a cancelled tool, so clean up with `slct.defer`, and not in its `finally`.
     - To continue a chat without a `Session`, pass `result.to_input_list()`.
 
-    **Approvals.** The Agents SDK remembers an approval by the ID of its call, and some models repeat their IDs. So
-    `Durable` adds a random suffix to each ID, which also keeps anybody from guessing it. The provider gets its own IDs
-    back.
+    **Approvals.** `Durable` adds a random suffix to the ID of each call, because some models repeat their IDs.
 
-    **Tracing.** An agent has one trace across all workers, and replays and checks export nothing. After a replay, a
-    processor can get the end of a span without its start. Processors are called without an event loop. Set
+    **Tracing.** An agent has one trace across all workers, and replays export nothing. Set
     `OPENAI_AGENTS_DISABLE_TRACING=1` in tests, because the Agents SDK sends traces to OpenAI whenever it has a key.
 
-    **Upgrades.** The import of this module refuses a release of the Agents SDK before 0.10.4, or from 0.18 on.
-    A release that starts other tasks changes your workflow, and so can another tool or guardrail. If the check finds
-    runs that would break, give the workflow a new version, and keep workers with the pinned SDK until those runs have
-    ended.
+    **Upgrades.** Another tool, guardrail or release of the Agents SDK can change your workflow. If the check finds runs
+    that would break, give the workflow a new version, and keep the old workers until those runs have ended.
     """
 
     def __init__(
@@ -222,12 +216,8 @@ class Durable(agents.Model):
 async def approval_inbox(tool: str | None, input: object) -> str:
     """Returns the name of a new inbox, for the decision about one tool call. Receive from it once.
 
-    The step `question` stores the name with `tool` and `input`. The name is random, so no late or repeated decision
-    reaches another call, even after a retry, a reset or a fork.
-
-    If a retry or a reset repeats a model call that has asked for tools, later signals of inboxes whose names begin with
-    `approve` do not return to the run. The person decides again. With a codec or a large answer, this holds for every
-    model call.
+    The step `question` stores the name with `tool` and `input`. If a repair repeats the model call, the person decides
+    again. See docs/sdk/agents.md#approval-in-python.
     """
     return str((await _question(tool, input))["inbox"])
 
@@ -241,10 +231,8 @@ async def _question(tool: str | None, input: object) -> Wire:
 def as_failures() -> Iterator[None]:
     """Raises a `Failure` for the errors that come from an agent's behaviour, which would otherwise pause the run.
 
-    Its code is the name of the class, such as `MaxTurnsExceeded`. A `Failure` that the SDK has wrapped is unwrapped.
-
-    These errors are `MaxTurnsExceeded`, `ModelBehaviorError` and the tripwires of guardrails. Any other `UserError`
-    still pauses the run.
+    These are `MaxTurnsExceeded`, `ModelBehaviorError` and the tripwires of guardrails. The code is the name of the
+    class. A `Failure` that the SDK has wrapped is unwrapped.
     """
     try:
         yield

@@ -249,8 +249,8 @@ class Client(BaseClient):
     def get_value(self, shown: object, returns: Any = Any) -> Any:
         """Downloads a large value that `run.get()` or `run.timeline()` shows as a reference.
 
-        It converts the value to the type `returns`. You can pass any other value of these calls too, and get it with
-        its bytes restored. Raises `bad_answer` if the store lacks the value or has damaged it.
+        It also takes any other value of these calls. Raises `bad_answer` if the store lacks the value or has damaged
+        it.
         """
         return self._drive(_runs.read_value(self._namespace, shown, returns, "value"))
 
@@ -261,8 +261,7 @@ class Client(BaseClient):
     def run(self, id: str | Workflow[Any, Any], key: str | None = None) -> "Run":
         """Returns the handle of the run with this ID, such as `order/17`. It makes no request.
 
-        `client.run(order, "17")` names the same run by its workflow and its key. Its `result` then has the type that
-        the workflow returns.
+        `client.run(order, "17")` names the same run, and gives its `result` a type.
         """
         found = _runs.find(id, key)
         return Run(self, found.id, _returns=found.returns)
@@ -375,7 +374,7 @@ class Run(Generic[Out]):
     def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
         """Waits for the end of the run, and converts its output to the type `returns`.
 
-        The default is the return hint of the workflow, if `start` was given that in place of its name.
+        The default is the return hint of the workflow.
 
         Raises Failure if the run has failed, or was cancelled or terminated. Raises `not_ready` after `timeout`, and
         if a problem such as a bug has paused the run.

@@ -55,10 +55,7 @@ class Items:
 
 @dataclass(frozen=True)
 class Record:
-    """One entry of a timeline, such as a step, a wait or a child. `op` identifies it in a repair or a fork.
-
-    A record of the kind `map` has its counts in `items`.
-    """
+    """One entry of a timeline, such as a step, a wait or a child. `op` identifies it in a repair or a fork."""
 
     op: str
     kind: str

@@ -30,8 +30,8 @@ class ServerError(RuntimeError):
 class Server:
     """One process that serves the clusters of many tests. It ends with this process at the latest.
 
-    The pytest fixture starts one for all tests, or one for each process of pytest-xdist. `PYTEST_SLCT_COMMAND` names
-    another command for it. Without pytest, write `with slct.testing.Server() as server, server.cluster() as cluster:`.
+    The pytest fixture starts one, with the command in `PYTEST_SLCT_COMMAND` if that is set. Without pytest, write `with
+    slct.testing.Server() as server, server.cluster() as cluster:`.
     """
 
     def __init__(self, command: Sequence[str] | None = None, *, folders: Sequence[Path] = ()) -> None:

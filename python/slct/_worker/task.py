@@ -31,10 +31,8 @@ class Task:
     def cancelled(self) -> bool:
         """True if the function should end. Its result is then ignored.
 
-        The task was cancelled or terminated, a time limit has passed, the lease is lost, or the worker stops.
-
-        It becomes true within about a second, and a coroutine is cancelled too. A `def` keeps its slot until it
-        returns.
+        The task was cancelled, a time limit has passed, the lease is lost, or the worker stops. A coroutine is
+        cancelled too. A `def` keeps its slot until it returns.
         """
         return self._cancelled.is_set()
 

@@ -28,14 +28,14 @@ Returned = TypeVar("Returned", covariant=True)
 class Limit:
     """A concurrency or rate limit of a workflow, an activity or a step.
 
-    If a start leaves out the field in `key`, the constant default of that field counts.
+    See docs/sdk/limits.md.
 
     Args:
         limit: A number of runs, or a rate such as `"100/15m"`.
         key: A field of the input, or a parameter of a step. Each of its values has a limit of its own.
         weight: A field of the input, or a parameter of a step, that says how much of the limit a run takes.
         name: Workflows, activities and steps whose limits have the same name share that limit.
-        full: What a new run does at a full limit. By default it waits. See docs/sdk/limits.md.
+        full: What a new run does at a full limit. By default it waits.
         attempts: For the rate of an activity: with False, only the first attempt of a task counts.
     """
 
@@ -337,7 +337,7 @@ class Batch:
 class Debounce:
     """Starts a workflow with the last event of a key, once no other event has come for `quiet`.
 
-    `max_wait` limits the time between the first event and the start.
+    `max_wait` limits the time since the first event.
     """
 
     name: str

@@ -88,11 +88,8 @@ class StepContext:
     def publish(self, stream: str, value: object) -> Awaitable[None]:
         """Appends a value to a stream of the run.
 
-        After each 128 KiB it blocks a thread until the values are stored. A coroutine awaits its result to wait in the
-        same way.
-
-        The worker keeps 2 MiB of the values of an attempt. If it has published more and then loses its host, the
-        attempt fails, and the retry policy applies.
+        After each 128 KiB it blocks a thread until the values are stored, and a coroutine awaits its result instead. An
+        attempt that has published more than 2 MiB fails if the worker loses its host, and the retry policy applies.
         """
         check_stream(stream)
         written = encode_with_forms(value, "value")
@@ -104,8 +101,7 @@ class StepContext:
     def retry_after(self, pause: Duration) -> None:
         """Sets the pause before the next attempt. Call it before the step raises. That attempt then does not count.
 
-        If the step has a `rate` or a `concurrency`, no attempt with its keys begins during the pause, in any run. A
-        step with `attempts=1` holds its keys too, but gets no further attempt.
+        It also holds the limits of the step: see docs/sdk/limits.md#limit-a-step.
         """
         self._retry_after = milliseconds(pause)
 

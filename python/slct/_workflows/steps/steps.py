@@ -267,12 +267,8 @@ def step(
 ) -> Any:
     """Makes a step of a function. A run stores its result, and the return hint converts one of another type.
 
-    A return hint that only type checkers can resolve, as under `TYPE_CHECKING`, converts nothing. An `async def` below
-    a plain decorator is awaited like any other, if that decorator uses `functools.wraps`.
-
-    A step can be a method. An `async def` runs in the event loop of your program, and a `def` runs in a thread. A step
-    does not see the context variables of the workflow, so pass their values as arguments. Steps, activities and
-    workflow code all get a copy of the program's `decimal` context.
+    A step can be a method. It does not see the context variables of the workflow, so pass their values as arguments.
+    See docs/sdk/guide.md#steps.
 
     A result that cannot be stored pauses the run, because the step has had its effect. To continue without that
     result, give the step the return hint `None`, and resume the run.
@@ -285,26 +281,20 @@ def step(
     - An iterator, such as `zip(…)`, a generator or a file, pauses the run, because an attempt would use it up.
     - It gets any other object itself, such as a client, a dataclass with `eq=False`, or the `self` of a method.
 
-    The run stores no arguments, but a hash of 32 bits of their plain data. If a replay has other arguments for a
-    stored result, the run is paused with `code_changed`. A higher version may change them, but must not swap two calls.
-    A large input of a child is compared in the same way.
+    The run stores no arguments, but a hash of 32 bits of their plain data. If a replay has other arguments for a stored
+    result, the run is paused with `code_changed`. A higher version may change them, but must not swap two calls.
 
-    A step that changes a variable of the workflow's function pauses the run, if the workflow reads that variable later.
-
-    Each run has its own salt, but a reader of the run could test guesses against the hash. So pass a short secret such
-    as a PIN as pydantic's `SecretStr`, or inside an object. Those are not hashed.
-
-    A cancellation does not stop a thread. So a cancelled `async def` waits for its calls of `asyncio.to_thread`, and
-    no compensation overtakes them. `timeout` and `heartbeat` do not include the upload of a large result.
+    A reader of the run could test guesses against the hash. So pass a short secret such as a PIN as pydantic's
+    `SecretStr`, or inside an object. Those are not hashed.
 
     Args:
         name: The default is the function's name. Renaming a step changes the workflows that call it.
         retry: The policy for exceptions other than Failure.
         timeout: An attempt fails if it takes longer.
         heartbeat: An attempt fails if it does not call `slct.current_step().heartbeat()` for so long.
-        concurrency: The most attempts that run at once, across all runs and workers. The `key` and the `weight` of a
-            `Limit` name a parameter of the step, or a field of one, as in `"order.tenant"`.
-        rate: The most attempts that begin in a period, such as `"100/m"`. `retry_after` holds both limits for its key.
+        concurrency: The most attempts that run at once, across all runs and workers. See
+            docs/sdk/limits.md#limit-a-step.
+        rate: The most attempts that begin in a period, such as `"100/m"`.
     """
     times = given(timeout=milliseconds(timeout), heartbeat=milliseconds(heartbeat))
 
