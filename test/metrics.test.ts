@@ -40,13 +40,17 @@ function page(): string {
   measureCertificate(registry, { certificate: undefined });
   measureHost(registry, () => ({ sessions: 0, executions: 0, heldBytes: 0, heapBytes: 0 }));
   const all = registry.getMetricsAsArray() as unknown as readonly Described[];
-  const rows = all
-    .filter(({ name }) => name.startsWith("slct_"))
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, type, labelNames, help }) => {
-      const labels = labelNames.filter((label) => label !== "le").map((label) => `\`${label}\``);
-      return `| \`${name}\` | ${type} | ${labels.join(", ") || "–"} | ${help} |`;
-    });
+  const ours = all.filter(({ name }) => name.startsWith("slct_")).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const lineOf = ({ name, labelNames, help }: Described) => {
+    const labels = labelNames.filter((label) => label !== "le");
+    return `- \`${name}${labels.length > 0 ? `{${labels.join(",")}}` : ""}\`: ${help}`;
+  };
+  const sections = [...Map.groupBy(ours, ({ type }) => type)].flatMap(([type, metrics]) => [
+    `## ${type.charAt(0).toUpperCase()}${type.slice(1)}s`,
+    "",
+    ...metrics.map(lineOf),
+    "",
+  ]);
   return [
     "# Metrics",
     "",
@@ -64,16 +68,11 @@ function page(): string {
     `- At most ${workflowsMax} workflows have their own series, and those with a problem come first. All others are added up as \`workflow="${otherWorkflows}"\`, which has`,
     `  their oldest backlog. So the alerts cover them too, and \`slct findings\` names them. Each workflow has 9 series, which makes at most ${(9 * (workflowsMax + 1)).toLocaleString("en")}.`,
     `- Each [hold](operations.md#hold-the-work) has one more series, and there are at most ${holdsMax}. Held runs count neither as a backlog nor as lacking a worker.`,
-    "- A scrape reads counts and one run of each workflow, so its cost does not grow with the number of runs. With thousands of workflows, the numbers can be a minute old.",
+    "- The cost of a scrape does not grow with the number of runs. With thousands of workflows, the numbers can be a minute old.",
     "- A token with the right `metrics` sees the names of all namespaces and workflows.",
     "- If Prometheus gives its targets a label `namespace`, as it often does on Kubernetes, set `honor_labels: true`.",
     "",
-    "## All metrics",
-    "",
-    "| metric | type | labels | meaning |",
-    "|---|---|---|---|",
-    ...rows,
-    "",
+    ...sections,
   ].join("\n");
 }
 
