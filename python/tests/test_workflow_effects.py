@@ -1,5 +1,6 @@
 """Blocking I/O in workflow code: the guard pauses the run at its line, before the effect."""
 
+import asyncio
 import contextlib
 import csv
 import http.client
@@ -25,7 +26,7 @@ from types import SimpleNamespace
 import pytest
 
 from slct._workflows.guard import effects, guard
-from turns import Played
+from turns import Played, echo
 
 # This driver is like psycopg, whose I/O is compiled code.
 DRIVER = """
@@ -213,3 +214,22 @@ def test_an_exporter_of_spans_is_no_effect_but_the_code_in_a_span_is(world):
         traced = provider.get_tracer("shop").start_as_current_span("write")(write)
         assert refusals_of(traced) == [refusal_at(write.__code__.co_firstlineno + 1)]
     assert Path("spans").read_text()
+
+
+def test_the_collector_may_finalize_a_generator_of_a_step_in_workflow_code():
+    async def events():
+        yield
+
+    async def left_open():
+        await anext(generator := events())
+        return [generator]
+
+    async def code():
+        left.clear()
+        await echo()
+
+    with contextlib.closing(asyncio.new_event_loop()) as program:
+        left = program.run_until_complete(left_open())
+        # Its finalizer wakes that loop through a socket.
+        assert Played(code, guard=guard.Guard("pause")).first == "step 1"
+        program.run_until_complete(asyncio.sleep(0))

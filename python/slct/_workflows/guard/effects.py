@@ -45,6 +45,8 @@ _EXEMPT_MODULES = (
     *("logging.", "loguru._handler.", "structlog."),
     *("opentelemetry.sdk.", "agents.tracing.", "slct._interceptors."),
 )
+# The garbage collector can finalize an object or an asynchronous generator of any other code.
+_FINALIZERS = ("__del__", "_asyncgen_finalizer_hook")
 
 
 def is_effect(function: Any) -> bool:
@@ -99,5 +101,4 @@ def is_asked_by_code(frame: FrameType) -> bool:
 
 
 def is_exempt(frame: FrameType) -> bool:
-    # The garbage collector can finalize an object of any other code.
-    return frame.f_code.co_name == "__del__" or f"{frame.f_globals.get('__name__')}.".startswith(_EXEMPT_MODULES)
+    return frame.f_code.co_name in _FINALIZERS or f"{frame.f_globals.get('__name__')}.".startswith(_EXEMPT_MODULES)
