@@ -15,6 +15,11 @@ export function has(release: string, feature: keyof typeof firstWith): boolean {
   return release.localeCompare(firstWith[feature], "en", { numeric: true }) >= 0;
 }
 
+/** Only this release writes the large values of a backup into a second file, and only below cluster version 4. */
+export function hasValuesFile(release: string): boolean {
+  return release === "0.5.0";
+}
+
 export const releases = readdirSync(folder).filter((name) => existsSync(fixtureOf(name, "node.tar.gz")));
 
 export function fixtureOf(release: string, name: string): string {

@@ -15,7 +15,7 @@ import { needs } from "../../needs.js";
 import { waitFor } from "../../e2e/harness.js";
 import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../contents/reports.js";
 import { openedAt, setClock } from "../contents/clock.js";
-import { has, releases, unpack } from "../fixtures.js";
+import { has, hasValuesFile, releases, unpack } from "../fixtures.js";
 import { embedded, endpointOf, newProject } from "../../e2e/embedded/folders.js";
 
 interface Verified {
@@ -135,10 +135,13 @@ describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embe
   });
 
   if (has(version, "valuesInBackups"))
-    test.for([0, 1] as const)("its backup file %i restores a run with its large values", async (which) => {
-      const { dir, backups, store } = await unpackSite(version);
-      for (const folder of [dir, store.replace("file:", "")]) rmSync(folder, { recursive: true });
-      await slct(["restore", "--from", backups[which], "--embedded", dir]);
-      await expectOpenRunToContinue((await embedded({ dir, release: true, ...keepTimes })).client);
-    });
+    test.for<0 | 1>(hasValuesFile(version) ? [0, 1] : [0])(
+      "its backup file %i restores a run with its large values",
+      async (which) => {
+        const { dir, backups, store } = await unpackSite(version);
+        for (const folder of [dir, store.replace("file:", "")]) rmSync(folder, { recursive: true });
+        await slct(["restore", "--from", backups[which], "--embedded", dir]);
+        await expectOpenRunToContinue((await embedded({ dir, release: true, ...keepTimes })).client);
+      },
+    );
 });

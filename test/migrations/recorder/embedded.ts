@@ -7,7 +7,7 @@ import type { Client } from "../../../sdk/client.js";
 import type { embed, Embedded, EmbedOptions } from "../../../src/embedded/embed.js";
 import { waitFor } from "../../e2e/harness.js";
 import { keepTimes, largeBytes, largeText, pathsIn, reportOf, siteMark } from "../contents/reports.js";
-import { has } from "../fixtures.js";
+import { has, hasValuesFile } from "../fixtures.js";
 import type { Release } from "./release.js";
 
 type Slct = (...args: string[]) => string;
@@ -27,7 +27,7 @@ export async function recordEmbedded(release: Release, site: string): Promise<vo
     await begin(client, "open");
     if (has(release.version, "valuesInBackups")) slct("backup", backups[0]);
   });
-  if (has(release.version, "valuesInBackups")) {
+  if (hasValuesFile(release.version)) {
     const other = join(site, "other");
     // Below cluster version 4, the command writes the large values into a second file.
     await withNode(release, { dir: other, clusterVersionMax: 3 }, async (client, slct) => {
