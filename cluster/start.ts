@@ -89,7 +89,8 @@ async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: Open
   });
   let store: LevelStore | undefined;
   try {
-    // Without its epochs, the node could mistake the requests of an earlier start for its own.
+    // The identity counts the starts of the node. Without that count, the node could mistake the requests of an earlier
+    // start for its own.
     invariant(known !== undefined || log.lastIndex() === 0, `${dataDir} has a log, but its identity.json is missing`);
     let identity = openIdentity(dataDir, clusterId, id, config.join ? [] : config.members);
     const instances = new Instances(dataDir);
@@ -156,7 +157,9 @@ function checkMembers(
   if (contradiction !== undefined) logger.warn({ event: "members" }, contradiction.message);
 }
 
-/** Describes where a data directory is, so that the backup can tell it from its copies (backup/claim.ts). */
+/**
+ * Describes where a data directory is, so that a copy of the directory does not write to the backup of the original.
+ */
 function placeOf(dataDir: string, { instance }: Identity): DirectoryLocation {
   // The top directories of all volumes have the same number, so this takes the directory of the log.
   const statsOf = (dir: string) => statSync(join(dir, "log"), { bigint: true });

@@ -42,7 +42,7 @@ export interface RequestsOptions {
   readonly log: Pick<LogStore, "lastIndex">;
   readonly store: Store & { readonly congested: boolean };
   readonly health: {
-    /** What the leader must not take just now. */
+    /** Why the leader must refuse some commands just now, such as a disk that is nearly full. */
     limit(): Limit | undefined;
     /** Whether the last status of another member named no tokens, so that it shares Request-Ids among all clients. */
     hasMemberWithoutTokens(): boolean;

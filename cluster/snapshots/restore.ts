@@ -200,7 +200,7 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
     if (meta !== undefined) {
       for (const { id } of configuration.members) machine.apply({ index, nowMs: meta.nowMs, command: forgetting(id) });
       const seed = seedOf(archive, meta.seed, clusterId);
-      // The keys of the old cluster's large values have these two parts (values/names.ts).
+      // The keys of the old cluster's large values name their owner by its ID and the beginning of its mark.
       const origin = `${header.clusterId}~${markOf(store).slice(0, 8)}`;
       const restoredFrom = `${meta.settings.restoredFrom ?? ""} ${origin}`.trim();
       const settings = { ...meta.settings, restoredFrom, isRestored: true };
@@ -233,7 +233,10 @@ export function beginsHeld({ counts: { waiting, pending, running, paused } }: Pi
   return waiting + pending + running + paused > 0;
 }
 
-/** All nodes must get the same mark. A cluster of one can have a random one, so that it differs if a restore is repeated. */
+/**
+ * Describes this restore. Its mark tells programs that the data has changed, so all nodes must get the same one. A
+ * cluster of one node gets a random mark, which differs even if a restore is repeated.
+ */
 function restoreOf(
   archive: Inspected,
   { clusterId, members }: NewNode,

@@ -1,4 +1,4 @@
-"""The thread with the event loop that does the I/O of all clients and workers of this process.
+"""The I/O thread. Its event loop does the I/O of all clients and workers of this process.
 
 So requests and leases go on while the program blocks, a blocking call can leave a frozen node, and a client belongs to
 no thread or event loop of the program.

@@ -40,7 +40,10 @@ export async function readContents(file: string): Promise<Contents> {
   };
 }
 
-/** The clusters from which these records were restored, each as its `ownerText`. */
+/**
+ * The clusters from which these records were restored. Each has the form in which the keys of large values name their
+ * owner.
+ */
 export function ancestorsOf({ restoredFrom }: Partial<Settings>): string[] {
   return restoredFrom?.split(" ") ?? [];
 }

@@ -121,7 +121,8 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const objects = await deleteObjects(folder);
   const removed = { objects, values: 0, kept: new Map<string, number>() };
   for (const valueStore of valueStores) await deleteValues(valueStore, { removal, mark, others, isUsed }, removed);
-  // A cluster that returns would take a store without its anchor for an unmounted one.
+  // The object `mounted` stays in a store that the cluster may use again. Without it, the cluster would take that store
+  // for an unmounted one.
   const unused = stores.filter((one) => isReplaced || one === store || isAbandoned(one, removal));
   for (const one of isUsed ? [] : unused) {
     for await (const { key } of one.list(`${clusterId}/${proofsPrefix}`, { signal })) await one.delete(key, { signal });
@@ -136,7 +137,7 @@ function isAbandoned({ url }: ObjectStore, { isForced, abandonedStore }: Removal
 
 interface Succession {
   readonly heir?: { readonly clusterId: string; readonly settings: Settings };
-  /** Why a backup that may be the heir cannot be read. */
+  /** Why a backup cannot be read that may belong to a cluster which was restored from this one. */
   readonly unreadable?: string;
 }
 
@@ -166,7 +167,10 @@ async function hasObjects(store: ObjectStore, prefix: string, signal: AbortSigna
   return (await store.list(prefix, { signal })[Symbol.asyncIterator]().next()).done !== true;
 }
 
-/** Not every node responds to a question, so this also watches whether the log in the backup grows. */
+/**
+ * A running cluster answers a question in the folder of its backup. Not every node does, so this also watches whether
+ * the log there grows.
+ */
 async function isStillWritten(folder: BackupFolder, newest: SnapshotId | undefined): Promise<boolean> {
   const end = await folder.lastLog(newest?.index ?? 0);
   if (await hasResponse(folder.mailbox, { mark: folder.mark })) return true;
@@ -268,10 +272,10 @@ async function deleteObjects(folder: BackupFolder): Promise<number> {
 
 interface Judged {
   readonly removal: Removal;
-  /** Undefined if the backup is gone. */
+  /** The mark of the cluster whose backup is removed. It is undefined if that backup is gone. */
   readonly mark: string | undefined;
   readonly others: Others;
-  /** A running cluster has responded in the folder of the values. */
+  /** A running cluster has answered a question in the folder of the values, and so still uses them. */
   readonly isUsed: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Proposes the deadlines of one kind when they are due, in the order of deadlines.ts. With nothing due, nothing is proposed: an idle cluster writes
- * nothing.
+ * Proposes the deadlines of one kind when they are due, in the order of time and with turns between namespaces. With
+ * nothing due, nothing is proposed: an idle cluster writes nothing.
  */
 import { dueOf } from "../../../select/keys.js";
 import type { Command } from "../../../select/command.js";

@@ -50,7 +50,10 @@ const isUrgent = {
 
 /** Deadlines proposed and not yet applied. Client requests wait behind them, so there are few. */
 const flyingMax = 2 * expireMax;
-/** Pauses of {@link Timers.hasten}, which may have to look at all timers of the cluster; `retry`: after a refusal. */
+/**
+ * The pauses of {@link Timers.hasten}, which may have to look at all timers of the cluster: between pages, and after a
+ * refusal.
+ */
 const hastenMs = { rest: 10, retry: 1000 };
 
 export class Timers {

@@ -68,7 +68,6 @@ export class WorkerHeartbeats {
 
   /** @throws SlctError `overloaded` */
   hear(workerHeartbeat: WorkerHeartbeat): void {
-    // Without the feature, leases have no names of workers, and other members may not know the frame.
     if (this.#watches.size >= watchedMax && !this.#watches.get(workerHeartbeat))
       throw new SlctError("overloaded", `this node watches ${watchedMax} workers already`);
     this.#untold.set(senderOf(workerHeartbeat), workerHeartbeat);

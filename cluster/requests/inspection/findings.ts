@@ -171,7 +171,7 @@ export class Findings {
     }
   }
 
-  /** The finding `stuck`, unless the run is in a deadlock, which its first member reports. */
+  /** Reports a run whose wait only blocked runs could end. A deadlock is reported only for its first member. */
   async #stuck(state: State): Promise<FindingOut | undefined> {
     const { nowMs, olderMs } = this.#query;
     const isReported = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));

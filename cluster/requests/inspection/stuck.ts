@@ -1,5 +1,6 @@
 /**
- * Searches for the problem `stuck` of a run. cluster/inspect/stuck.ts decides; this file reads the queues of limits for it.
+ * Searches for the problem `stuck`: all runs that could end a wait are blocked. This file reads the queues of limits
+ * for that search, and cluster/inspect/stuck.ts decides.
  */
 import type { RunProblemOut } from "../../../protocol/http/runs.js";
 import { Holders } from "../../inspect/holders.js";

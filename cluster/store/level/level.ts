@@ -1,7 +1,7 @@
 /**
  * LevelDB as the store uses it: how it is opened, read, written and measured.
  *
- * docs/decisions/010-leveldb.md lists the faults of LevelDB 1.20 that this room works around.
+ * docs/decisions/010-leveldb.md lists the faults of LevelDB 1.20 that this folder works around.
  */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";

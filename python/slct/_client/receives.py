@@ -1,4 +1,4 @@
-"""Saves the value of a receive whose caller is cancelled. It runs in `_background`.
+"""Saves the value of a receive whose caller is cancelled. It runs in the I/O thread.
 
 The service remembers what a request has taken, so a repetition with the same Request-Id finds a value that was on its
 way. The next receive of the client gets that value, which keeps the order. If none comes soon, the value is sent back.

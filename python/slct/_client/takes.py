@@ -1,7 +1,7 @@
 """Limits, and the selects that take places at them, without their I/O.
 
 Only a state can hold a place, so such a select makes one, and keeps its lock. If the program dies, the lease runs out
-and the state is paused. That revokes the place: no commit has confirmed it, because it came after the delivery.
+and the state is paused. The service then frees the place, because no commit of that state has confirmed it.
 """
 
 import uuid

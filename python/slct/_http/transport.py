@@ -1,4 +1,4 @@
-"""Sends requests as `_failover` decides, and notices a node that is frozen or cut off. It runs in `_background`.
+"""Sends requests with failover, and notices a node that is frozen or cut off. It runs in the I/O thread.
 
 httpx only builds the requests. Its client would log them and follow the proxy variables, and its transports are slow.
 """

@@ -1,4 +1,4 @@
-"""The queue in which the requests of a client wait for a connection. It runs in `_background`."""
+"""The queue in which the requests of a client wait for a connection. It runs in the I/O thread."""
 
 import asyncio
 import math

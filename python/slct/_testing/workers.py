@@ -121,7 +121,7 @@ class TestWorker:
             self._ended.result()
 
     def _running(self) -> Iterator[tuple[object, str]]:
-        """Returns the attempts that have not ended, each with a description. Call it in `_background`."""
+        """Returns the attempts that have not ended, each with a description. Call it in the I/O thread."""
         for part in () if self._is_killed else self._parts:
             attempts = [one for one in part._attempts._asked.values() if one.outcome is None and not one.is_queued]
             what = "A step of" if part.what == "workflows" else "The activity"

@@ -1,4 +1,6 @@
-"""Reads a tree of forms.py by a type hint. A form gives the value that was written, and a hint converts plain JSON."""
+"""Converts a stored value by a type hint. A form (JSON with a type tag) gives the value that was written, and the hint
+converts plain JSON.
+"""
 
 import inspect
 import json

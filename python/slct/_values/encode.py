@@ -1,4 +1,6 @@
-"""Writes a Python value as JSON with forms, so that rebuild.py can make an equal one. It refuses any other value."""
+"""Writes a Python value as JSON with forms (type tags), from which a reader can make an equal one. It refuses any other
+value.
+"""
 
 import dataclasses
 import functools

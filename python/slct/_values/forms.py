@@ -41,7 +41,7 @@ def to_json(value: Any) -> bytes:
 
 
 def stored_json(value: Any) -> bytes:
-    """Takes a result of encode.py. Pydantic prints floats faster, but in its own way, so compare no hashes of this."""
+    """Takes JSON with forms. Pydantic prints floats faster, but in its own way, so compare no hashes of the result."""
     if (write := getattr(sys.modules.get("pydantic_core"), "to_json", None)) is not None:
         # It refuses a lone surrogate.
         with suppress(Exception):

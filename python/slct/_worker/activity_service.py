@@ -1,6 +1,6 @@
 """The sessions for the activities of a worker. They are not those of its workflows, so each has its own slots.
 
-It runs in `_background`.
+It runs in the I/O thread.
 """
 
 import asyncio

@@ -31,7 +31,7 @@ class _Labelled:
 
 
 class Metrics:
-    """Holds the metrics of all workers that have the same registry. The thread of `_background` counts them."""
+    """Holds the metrics of all workers that have the same registry. The I/O thread counts them."""
 
     def __init__(self, registry: "CollectorRegistry") -> None:
         from prometheus_client import Counter, Gauge, Histogram

@@ -28,7 +28,7 @@ SILENCE_SHARE = 0.7
 
 
 async def warn_of_stalls(silence_max: float, has_work: Callable[[], bool]) -> NoReturn:
-    """Notices that the whole process has stood still. It runs in `_background`."""
+    """Notices that the whole process has stood still. It runs in the I/O thread."""
     while True:
         began, had_work = time.monotonic(), has_work()
         await asyncio.sleep(TICK / 2)
@@ -44,7 +44,7 @@ async def warn_of_stalls(silence_max: float, has_work: Callable[[], bool]) -> No
 
 
 class Progress:
-    """Make it in the event loop of the program. Its coroutines run in `_background`."""
+    """Make it in the event loop of the program. Its coroutines run in the I/O thread."""
 
     def __init__(self, lease: float | None) -> None:
         self.limit = max(BLOCKED_MAX, lease or 0)
@@ -97,7 +97,8 @@ class Progress:
         """The stack of the code that the loop runs now, the innermost frame first."""
         stacks = sys._current_frames()
         frame = stacks.get(self._thread)
-        # The loop waits for the thread of a workflow that is a plain `def`: see _workflows/replay/blocking.py.
+        # While a workflow that is a plain `def` runs, the loop waits for its thread. So that thread has the blocking
+        # frame.
         if frame is not None and frame.f_globals.get("__name__") == "slct._workflows.replay.blocking":
             frame = stacks.get(getattr(frame.f_locals.get("thread"), "ident", 0), frame)
         return [] if frame is None else list(traceback.walk_stack(frame))

@@ -1,6 +1,6 @@
 """Calls the function of a step or an activity: a `def` in a thread, an `async def` in the event loop of the program.
 
-`start`, `cancel` and the callbacks `on_…` of a job run in `_background`.
+`start`, `cancel` and the callbacks `on_…` of a job run in the I/O thread.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Gives the attempts of activities to the runner, each with its input and a slot. It runs in `_background`."""
+"""Gives the attempts of activities to the runner, each with its input and a slot. It runs in the I/O thread."""
 
 import asyncio
 import functools
@@ -42,7 +42,7 @@ class TaskRunner:
         return any(not job.is_async for job in self._jobs.values())
 
     def read(self, question: Wire, send: Callable[[bytes], object]) -> None:
-        """Answers `input`."""
+        """Answers the host's message `input`, which asks the worker to read the input of a task before its attempt."""
         n, id, timeout = question["N"], question["ID"], question.get("Timeout")
 
         async def read() -> None:

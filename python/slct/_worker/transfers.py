@@ -1,4 +1,4 @@
-"""The uploads and downloads of a worker. Unlike those of a client, they outlast an outage. It runs in `_background`."""
+"""The uploads and downloads of a worker, in the I/O thread. Unlike those of a client, they outlast an outage."""
 
 import asyncio
 import hashlib

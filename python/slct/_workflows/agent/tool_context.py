@@ -66,7 +66,9 @@ class ToolContext:
         return argument
 
     def writes(self, own: Copy) -> Wire:
-        """Returns the field `Writes` of `ended`. If the changes cannot be stored, it returns a lost `Value`."""
+        """Returns the changes for the host, as `Writes`. If they cannot be stored, it returns a `Value` that pauses the
+        run.
+        """
         try:
             changes = list(_changes(own.original, own, [], set()))
             stored = [[verb, _write(path, path), _write(value, path)] for verb, path, value in changes]

@@ -169,7 +169,7 @@ def _refuse(execution: Execution, message: str) -> None:
 def _is_called_by_code(frame: FrameType, execution: Execution) -> bool:
     """The package of the workflow may be installed like a library.
 
-    _workflows/accepted.py judges the defaults of a sent value.
+    The defaults of a received value have a check of their own.
     """
     frames = list(places.callers(frame))
     if any(effects.is_exempt(one) or one.f_globals.get("__name__") == "slct._values.decode" for one in frames):

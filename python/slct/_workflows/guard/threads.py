@@ -1,6 +1,6 @@
 """Refuses a step that workflow code hands to a thread or a process of its own. Each replay would execute it again.
 
-guard.py refuses all other work too, unless it is turned off.
+The guard refuses any other work for a thread too, unless it is turned off.
 
 Outside of a workflow a step is an ordinary function, and a new thread has no context variables. So only the start of
 the thread, or the call of the pool, can tell that its work comes from a workflow.

@@ -99,7 +99,7 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
 
     initial = contextvars.copy_context()
     thread = threading.Thread(target=initial.copy().run, args=(run,), name="slct-workflow", daemon=True)
-    # In an empty context, _workflows/guard/threads.py does not take it for a thread that the code has started itself.
+    # In an empty context, the guard does not take it for a thread that the workflow code has started itself.
     contextvars.Context().run(thread.start)
     while not isinstance(asked := asks.get(), _Outcome):
         branch.handled = asked.handled

@@ -93,7 +93,10 @@ class Info:
 
 
 class Held(NamedTuple):
-    """A cancellation that a value has overtaken. It is void once `task.cancelling()` is below `level`."""
+    """A cancellation that is delayed, because its task has got a value first.
+
+    It no longer counts once `task.cancelling()` is below `level`.
+    """
 
     error: asyncio.CancelledError
     level: int
@@ -106,7 +109,7 @@ class Held(NamedTuple):
 
 
 class Unawaited(NamedTuple):
-    """A command with an answer that the code has not looked at yet. A quick one is never interrupted."""
+    """A command with an answer that the code has not looked at yet. A cancellation never interrupts a quick one."""
 
     answer: Awaitable[Any]
     is_quick: bool
@@ -184,7 +187,8 @@ class Scope:
         self.failed_tasks: dict[asyncio.Task[Any], None] = {}
         # The errors that its tasks have passed on to `gather` or `shield`, each with the future of that call.
         self.passed_errors: list[tuple[Any, BaseException]] = []
-        # Each function settles the value of a task that no code has read. The key is the operation. See receipts.py.
+        # By operation, for each received value that no code has read: a function that returns it to its channel, or
+        # shows it as unread.
         self.receipts: dict[str, Callable[[], None]] = {}
         if parent is not None:
             parent._children[self] = None
@@ -330,7 +334,7 @@ class Execution:
         self.package = package
         self._is_check = is_check
         self.has_thread = has_thread
-        # Each quirk of the run, and whether its replay has needed it. See `has_quirk`.
+        # Each quirk of the run, and whether its replay has needed it.
         self._quirks = dict.fromkeys(sorted(quirks), False)
         # A case is awaitable, but a client uses cases too, so their module knows nothing of selects in workflows.
         self.wait_for_case = wait_for_case
@@ -360,19 +364,21 @@ class Execution:
         # The key is the operation. The thread of the session reads this dict.
         self.steps: dict[str, StepCall] = {}
         self.compensations: dict[str, tuple[Branch, Callable[[], Awaitable[Any]]]] = {}
-        # The key is the operation of a map. The function takes the `Items` of the event `Widen`.
+        # By the operation of a map: a function with which a replay begins the first items, even if the map is at its
+        # concurrency.
         self.wideners: dict[str, Callable[[int], None]] = {}
         self.held: dict[asyncio.Task[Any], Held] = {}
-        # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
+        # A weak reference to the last awaitable, until it is used. If the code drops it unawaited, the run is paused.
         self.watched: object = None
         self.calls = Calls()
-        # The task that has to answer each request, by the operation that has taken it. See taken_requests.py.
+        # The task that has to answer each request, by the operation that has taken it.
         self.unanswered: dict[str, asyncio.Task[Any] | None] = {}
         # The futures that the code has given to `asyncio.shield`. Some of them may have finished.
         self._shielded: list[asyncio.Future[Any]] = []
-        # Each settles the value of a task that Python has collected. That can happen at any moment, in any thread.
+        # Each function returns or lists the unread value of a task that Python has collected. That can happen at any
+        # moment, in any thread.
         self.dropped_receipts: deque[Callable[[], None]] = deque()
-        # _workflows/guard/guard.py chooses this profile function for each event.
+        # The profile function that watches the code of this event for clocks, random numbers and I/O.
         self.profile: Profile | None = None
         self.is_guarded = False
         # Another thread has found this bug. Only the thread of the code can pause the run.

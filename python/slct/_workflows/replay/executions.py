@@ -28,7 +28,7 @@ THREADS_KEPT_MAX = 100
 ENVELOPE_BYTES = 256
 COMMAND_BYTES_MIN = 24
 
-# The host cannot know the answers to these ahead, so the turns that it has sent after them are void.
+# The host cannot know the answers to these commands ahead, so the turns that it has guessed after them do not count.
 _LAST = frozenset(
     {"spawn", "promise", "resolve", "tell", "ask", "cancel", "make", "close", "loop", "map", "next"}
     | {"interrupt", "refuse", "end", "bug"}

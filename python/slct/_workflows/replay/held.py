@@ -83,7 +83,7 @@ def take_held(execution: Execution, task: Any) -> asyncio.CancelledError | None:
     if held.spares_cleanup and is_cleaning_up(task) and not execution.has_quirk("hiddenResults"):
         execution.held[task] = held
         return None
-    # If the task has ended, receipts.py decides about its value.
+    # If the task has ended, its value is returned or shown as unread, like any other that no code has read.
     if held.receive is not None and not task.done() and not task.scope.is_over:
         execution.commands.append({"Do": "drop", "Op": held.receive, "Unread": True})
     return held.error

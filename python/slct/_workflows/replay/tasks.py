@@ -1,4 +1,7 @@
-"""The task of a branch, and the futures that pass its result on. They tell receipts.py what the code learns of them."""
+"""The task of a branch, and the futures that pass its result on.
+
+They note whether the code has learned of their end, because a received value can return to its channel only until then.
+"""
 
 import asyncio
 import functools

@@ -15,7 +15,7 @@ Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
 Kind = Literal["step", "select", "quick"]
-"""A quick operation is never interrupted."""
+"""How an operation waits. A cancellation never interrupts a quick one, such as a signal to another run."""
 
 
 def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Coroutine[Any, Any, T]:

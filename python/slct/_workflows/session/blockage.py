@@ -1,4 +1,4 @@
-"""What becomes of a session when the event loop of the program is blocked. It runs in `_background`."""
+"""What becomes of a session when the event loop of the program is blocked. It runs in the I/O thread."""
 
 import asyncio
 from collections.abc import Callable

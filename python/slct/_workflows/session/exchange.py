@@ -1,4 +1,4 @@
-"""Brings the turns of one session to its executions, and their commands back. It runs in `_background`.
+"""Brings the turns of one session to its executions, and their commands back. It runs in the I/O thread.
 
 The host passes references on untouched, so large values are downloaded before a turn, and uploaded after it.
 """

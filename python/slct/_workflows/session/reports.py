@@ -1,4 +1,4 @@
-"""Passes the reports of a host on to the metrics and the interceptors of a worker. It runs in `_background`."""
+"""Passes the reports of a host on to the metrics and the interceptors of a worker. It runs in the I/O thread."""
 
 import logging
 

@@ -1,6 +1,6 @@
 """The workflows or the activities of a worker, from its start to its stop: one session after another.
 
-It runs in `_background`.
+It runs in the I/O thread.
 """
 
 import asyncio
@@ -156,7 +156,7 @@ class Service(ABC):
 
     @abstractmethod
     def _find(self, message: Wire) -> Work | None:
-        """The function that this `attempt` asks for."""
+        """Returns the function that the host asks for in its message `attempt`."""
 
     async def _run(
         self, session: Session, take: Callable[[Wire], object], leave: Callable[[], Awaitable[None]]

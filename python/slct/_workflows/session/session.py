@@ -1,4 +1,4 @@
-"""One session with a host: reads its lines, sends messages in batches, and keeps it alive. It runs in `_background`.
+"""One session with a host: reads its lines, sends messages in batches, and keeps it alive. It runs in the I/O thread.
 
 One upgraded connection carries both directions. Where that is not possible, each batch is a request of its own.
 """

@@ -1,7 +1,7 @@
-"""The sessions for the workflows of a worker. It runs in `_background`.
+"""The sessions for the workflows of a worker. It runs in the I/O thread.
 
-Workflow code and the coroutines of steps run in the event loop of the program. blockage.py has what follows if that
-is blocked.
+Workflow code and the coroutines of steps run in the event loop of the program. If that stays blocked, the worker leaves
+its session.
 """
 
 import decimal

@@ -54,7 +54,7 @@ class Arguments:
     def write_back(self) -> bool:
         """Repeats in the originals what the last attempt has changed in its copy. Returns whether there was a change.
 
-        A program may give a step a cache to fill. steps.py refuses a change that the workflow would read.
+        A program may give a step a cache to fill. A change that the workflow would read pauses the run instead.
         """
         attempt, self._last = self._last, None
         if attempt is None:

@@ -1,6 +1,6 @@
 """The attempts of a worker. They outlast a session, so that no step runs twice when a host is lost.
 
-It runs in `_background`. Only `heartbeat` and `publish` are called by the threads of steps.
+It runs in the I/O thread. Only `heartbeat` and `publish` are called by the threads of steps.
 """
 
 import asyncio

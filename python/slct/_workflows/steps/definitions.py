@@ -136,7 +136,7 @@ class StepCall(NamedTuple):
     bound: tuple[Any, ...]
     arguments: Arguments
     context: ToolContext | None
-    # The result of `read_later` at the call.
+    # The variables that the workflow reads after this call, each with its value and the globals of its module.
     variables: Mapping[str, tuple[Any, dict[str, Any]]]
 
     def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any], Copy | None]:
@@ -149,7 +149,7 @@ class StepCall(NamedTuple):
         return self.bound + args, {name: context.with_copy(one, own) for name, one in kwargs.items()}, own
 
     def ended(self, outcome: Wire, context: Copy | None) -> Wire:
-        """All fields of `ended` for an attempt with this outcome."""
+        """The fields of the message `ended`, which tells the host the outcome of this attempt."""
         if "Error" not in outcome and (variable := self._changed_variable()) is not None:
             kept = (
                 {}

@@ -1,4 +1,4 @@
-"""Gives the attempts of steps to the runner, and writes their outcomes. It runs in `_background`."""
+"""Gives the attempts of steps to the runner, and writes their outcomes. It runs in the I/O thread."""
 
 import asyncio
 import functools

@@ -1,4 +1,4 @@
-"""Decides which attempt of a `def` step gets the next thread. It runs in `_background`.
+"""Decides which attempt of a `def` step gets the next thread. It runs in the I/O thread.
 
 A run without a thread gets one even if all shared threads are busy. Otherwise the steps of one run could hold them all
 while they wait for another run.

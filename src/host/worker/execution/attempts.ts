@@ -56,7 +56,7 @@ export interface Order {
   readonly onEnded?: (ended: Ended) => void;
 }
 
-/** See sdk/worker/delivery/attempt.ts. */
+/** The context of an attempt, with the further methods that the SDK's worker offers only to a host. */
 interface HostedStep extends StepContext {
   /** The limits `timeout` and `heartbeat` no longer apply to this attempt. */
   endLimits(): void;

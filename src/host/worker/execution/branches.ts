@@ -31,7 +31,7 @@ export interface Operation {
   waits?: readonly string[] | undefined;
   /** The line of the user's code that has asked for it. */
   readonly place?: string | undefined;
-  /** What a `Result` case selects. */
+  /** The result of the call, child or promise, for which a later select can wait. */
   result?: Awaiting<unknown>;
   /** Why the child was not started. It is set instead of `result`. */
   refusal?: Error;

@@ -52,7 +52,7 @@ function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<un
   const { result, refusal } = branches.operation(wire.Result) ?? {};
   if (refusal) throw refusal;
   if (result === undefined) throw wrongName(`${wire.Result} is no call, child or promise, or its iteration has ended`);
-  // The select gets a copy of this case, so it cannot note that by itself.
+  // The call now counts as awaited. The select gets only a copy of its case, and so cannot note that by itself.
   p.instance.unawaited.unusedCalls.delete(result);
   return result;
 }

@@ -71,7 +71,9 @@ const inputHashLength = 8;
 
 export class Commands {
   readonly result: Promise<unknown>;
-  /** The last `Left` of a `next`. It is set if a compensation has left work. */
+  /**
+   * The key of the event that asks the worker for uncaught errors. It is set if a compensation has left work unawaited.
+   */
   leftKey: string | undefined;
   readonly #main: OwnContext;
   readonly #instance: Instance;
@@ -110,7 +112,10 @@ export class Commands {
     }
   }
 
-  /** @returns the branch for which the host keeps something of it. @throws what pauses the run */
+  /**
+   * @returns the branch in which the host keeps data for this command.
+   * @throws an error that pauses the run
+   */
   perform(command: Command): Branch | undefined {
     if (!isNew(command)) return this.#other(command);
     const branch = this.#branches.claim(command.Op, numbersOf(command));

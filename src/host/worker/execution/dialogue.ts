@@ -14,7 +14,7 @@ type Turn = string;
 
 export interface Situation {
   readonly isReplay: boolean;
-  /** See `Moved` in docs/api/sessions.md. */
+  /** The earlier version of a run that has moved to new code. The worker needs it to answer `since`. */
   readonly moved: string | undefined;
 }
 

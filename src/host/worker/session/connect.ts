@@ -15,7 +15,7 @@ export interface Connection {
   readonly client: Client;
   /** Default: that of the machine. */
   readonly clock?: Clock;
-  /** The option `newsAfter` of the worker, in milliseconds. */
+  /** After a step has run for this many milliseconds, the host watches its run for a cancellation. */
   readonly newsAfter?: number;
   /** Gets the worker of the session. @returns a function that is called at the end of the session */
   readonly watch?: (worker: { readonly running: number }) => () => void;

@@ -39,7 +39,8 @@ export class Journals {
       const all: Json[] = [];
       const { [onJournalPage]: take = (entries: readonly Json[]) => Promise.resolve(void all.push(...entries)) } =
         options;
-      // A reader of pages shelves older results. A check before a deployment keeps them all.
+      // A worker reads page by page, and keeps only the newest results in memory. A check before a deployment keeps
+      // them all.
       const heldMax = onJournalPage in options ? heldLengthMax : Infinity;
       const read = await this.#read(state.ID, heldMax, (weigh) => {
         const onPage = (entries: readonly Json[]) => weigh(entries).then(() => take(entries));
@@ -65,7 +66,8 @@ export class Journals {
     let weight = 0;
     let isLarge = false;
     let resultsLength = 0;
-    // As many of the first results count as the reader keeps of the newest ones.
+    // The reader keeps only the newest results, up to `heldMax`. As an estimate of their weight, the same length of the
+    // first results counts.
     const heldWeightOf = (entry: JournalEntry) => {
       if (!hasPassingResult(entry) || resultsLength > heldMax) return lastingWeightOf(entry);
       resultsLength += lengthOf(entry);

@@ -24,7 +24,7 @@ export function weightOf(json: string): number {
   return weight;
 }
 
-/** Whether a worker shelves the result of this entry when it is no longer among the newest (sdk/values/stored/shelf.ts). */
+/** Whether a worker drops the result of this entry from memory when it is no longer among the newest. */
 export function hasPassingResult(entry: JournalEntry): boolean {
   return hasResult(entry) && lengthOf(entry) > smallLengthMax;
 }
