@@ -216,8 +216,9 @@ class Durable(agents.Model):
 async def approval_inbox(tool: str | None, input: object) -> str:
     """Returns the name of a new inbox, for the decision about one tool call. Receive from it once.
 
-    The step `question` stores the name with `tool` and `input`. If a repair repeats the model call, the person decides
-    again. See docs/sdk/agents.md#approval-in-python.
+    The step `question` stores the name with `tool` and `input`. If a repair repeats a model call, later signals of
+    inboxes whose names begin with `approve` can be dropped, and the person decides again. See
+    docs/sdk/agents.md#approval-in-python.
     """
     return str((await _question(tool, input))["inbox"])
 

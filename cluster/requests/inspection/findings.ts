@@ -171,7 +171,10 @@ export class Findings {
     }
   }
 
-  /** Reports a run whose wait only blocked runs could end. A deadlock is reported only for its first member. */
+  /**
+   * Reports a run whose wait only blocked runs could end. A run in a deadlock is left out, because the deadlock has a
+   * finding of its own.
+   */
   async #stuck(state: State): Promise<FindingOut | undefined> {
     const { nowMs, olderMs } = this.#query;
     const isReported = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));

@@ -26,9 +26,9 @@ Returned = TypeVar("Returned", covariant=True)
 
 @dataclass(frozen=True)
 class Limit:
-    """A concurrency or rate limit of a workflow, an activity or a step.
+    """A concurrency or rate limit of a workflow, an activity or a step. See docs/sdk/limits.md.
 
-    See docs/sdk/limits.md.
+    If a start leaves out the field in `key`, the constant default of that field counts.
 
     Args:
         limit: A number of runs, or a rate such as `"100/15m"`.

@@ -30,7 +30,11 @@ Profile: TypeAlias = Callable[[FrameType, str, Any], object]
 """A function for `sys.setprofile`."""
 
 Quirk: TypeAlias = Literal["hiddenResults", "sentFields", "stoppedWork"]
-"""runs/format/run.ts says what each one means."""
+"""A behaviour that a stored run has seen, and that its replay must repeat although new runs do not have it.
+
+With `hiddenResults`, a cancellation hides the result of a completed step. With `sentFields`, plain JSON sets the fields
+with `init=False`. With `stoppedWork`, the end of a function does not wait for its steps and calls.
+"""
 
 log = logging.getLogger("slct.worker")
 

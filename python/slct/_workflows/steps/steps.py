@@ -267,8 +267,8 @@ def step(
 ) -> Any:
     """Makes a step of a function. A run stores its result, and the return hint converts one of another type.
 
-    A step can be a method. It does not see the context variables of the workflow, so pass their values as arguments.
-    See docs/sdk/guide.md#steps.
+    A return hint that only type checkers can resolve converts nothing. A step can be a method. It does not see the
+    context variables of the workflow, so pass their values as arguments. See docs/sdk/guide.md#steps.
 
     A result that cannot be stored pauses the run, because the step has had its effect. To continue without that
     result, give the step the return hint `None`, and resume the run.
