@@ -1,9 +1,9 @@
 /**
  * Limits what corrected code may do in a retry that only compensates.
  *
- * A cancellation or a timeout can end a run that has a bug, and its compensations then count as failed: see
- * sdk/interpreter/interruption/broken-code.ts. The retry replays the corrected code, which continues past the place of the bug until it gets that
- * interruption. Its operations there must have no effect outside of the run, and must not change how the run ends.
+ * A cancellation or a timeout can end a run that has a bug, and its compensations then count as failed. The retry
+ * replays the corrected code, which continues past the place of the bug until it gets that interruption. Its operations
+ * there must have no effect outside of the run, and must not change how the run ends.
  *
  * The code gets no error for such an operation, because it may still have to register the compensation of earlier work.
  */

@@ -89,7 +89,7 @@ type IsMethod<T> = 0 extends 1 & T
       ? true
       : false;
 
-/** The errors that come back with their class. Any other one is an `Error` with its name. sdk/values/errors.ts adds those of the SDK. */
+/** The errors that come back with their class. Any other one is an `Error` with its name. The SDK adds its own two. */
 export const errorClasses = new Map<string, { readonly prototype: object }>(
   [TypeError, RangeError, SyntaxError, ReferenceError, EvalError, URIError, AggregateError].map((one) => [
     one.name,

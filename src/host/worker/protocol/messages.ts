@@ -204,7 +204,7 @@ export interface WireCase {
 
 // ---- from the host
 
-/** A line that the host sends. src/host/worker/execution/dialogue.ts writes `turns` as text, because it has the events as text already. */
+/** A line that the host sends. It writes `turns` as text, because it has the events as text already. */
 export type HostMessage =
   | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number; readonly Reports?: true }
   | Report

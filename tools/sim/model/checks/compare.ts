@@ -240,7 +240,8 @@ export function compareRecords(
   const chans = [...records.chans.values()].flatMap((chan) => seenBy(records, chan) ?? []);
   same(report, "channels", chans.map(({ id }) => id).sort(), [...used].sort());
   for (const chan of chans) compareChan({ records, world, names }, chan, report);
-  // The model deletes channels and journals with their owners. The engine does it later. tools/sim/model/takes.ts checks the deadlines of pools.
+  // The model deletes channels and journals with their owners, and the engine does it later. The checks of takes cover
+  // the deadlines of pools.
   const armed = [...records.deadlines]
     .filter(([, { kind }]) => kind !== "owned" && kind !== "values" && kind !== "journal" && kind !== "pool")
     .map(([key, one]) => nameDeadline(dueOf(key), one, names));
