@@ -1,4 +1,9 @@
-/** Decides which step or called activity gets an outcome by hand, and what that stores. */
+/**
+ * Decides which step or called activity gets an outcome by hand, and what that stores.
+ *
+ * A step gets an entry in `ended`, which every worker uses in place of an attempt. For a call, the result channel of
+ * its task is closed.
+ */
 import { begunSteps } from "./amend.js";
 import { unpackRetries } from "../format/failed-steps.js";
 import { closedChannelOf, errorOf, writeStepNotes } from "../format/format.js";

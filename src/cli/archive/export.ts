@@ -1,6 +1,7 @@
 /**
- * Appends the finished runs to an archive, file by file. It may be killed at any point: the next export continues behind
- * the last file, so each end of a run is in exactly one file. That also holds if several exports run at once, because they agree on each file through the store.
+ * Appends the finished runs to an archive, file by file. It may be killed at any point: the next export continues
+ * behind the last file, so each end of a run is in exactly one file. That also holds if several exports run at once,
+ * because they agree on each file through the store.
  */
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { ignoring } from "../../../sdk/values/errors.js";
