@@ -115,6 +115,7 @@ test("the timeline and the log have the error of the schema", async () => {
 test("a retry after a compensation keeps the valid signal", async () => {
   await begin(async (p) => {
     const got = await p.inbox(amount);
+    await step(p, "charge");
     p.defer(() => step(p, "refund"));
     await p.step("ship", () => (ran.includes("refund") ? null : Promise.reject(new Failure("closed"))));
     return got;
