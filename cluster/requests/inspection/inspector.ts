@@ -4,7 +4,16 @@
  */
 import { unlistedLimits } from "../../../migrations/limits.js";
 import { SlctError } from "../../../protocol/errors.js";
-import type { FindingsOut, GroupOut, GroupsOut, TakeLimitsOut, TimerOut, TimersOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
+import type {
+  FindingsOut,
+  GroupOut,
+  GroupsOut,
+  TakeLimitsOut,
+  TimerOut,
+  TimersOut,
+  WaitOut,
+  WhyOut,
+} from "../../../protocol/http/inspection.js";
 import type { WorkerOut } from "../../../protocol/http/runs.js";
 import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
 import { traitOut } from "../../../protocol/limits.js";

@@ -4,7 +4,24 @@
  * A definition and its rules are stored in several states. Each declaration repairs all of them, so an interrupted
  * declaration can be repeated.
  */
-import { activitiesMax, definitionId, definitionPrefix, definitionsIn, hasOptions, isNamed, isOwnLimit, limitsIn, needsOf, newestOf, ownerOf, versionsMax, type DefinitionName, type DefinitionOut, type Stop, type StoredDefinitions } from "../../../protocol/definitions.js";
+import {
+  activitiesMax,
+  definitionId,
+  definitionPrefix,
+  definitionsIn,
+  hasOptions,
+  isNamed,
+  isOwnLimit,
+  limitsIn,
+  needsOf,
+  newestOf,
+  ownerOf,
+  versionsMax,
+  type DefinitionName,
+  type DefinitionOut,
+  type Stop,
+  type StoredDefinitions,
+} from "../../../protocol/definitions.js";
 import { keyPart, ruleId, type LimitName } from "../../../protocol/frozen/limits.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
 import type { StateOut } from "../../../protocol/http/responses.js";

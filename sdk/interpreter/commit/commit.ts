@@ -2,17 +2,42 @@
  * Decides what the next commit of a run stores. It is the only place that does: the worker adds nothing to it.
  */
 import { plainView } from "../../../protocol/forms.js";
-import { isLabelValue, labelBytesMax, labelsMax, withoutMark, type Labels, type Mark } from "../../../protocol/labels.js";
+import {
+  isLabelValue,
+  labelBytesMax,
+  labelsMax,
+  withoutMark,
+  type Labels,
+  type Mark,
+} from "../../../protocol/labels.js";
 import { isMessage } from "../../../protocol/names.js";
 import { endOf, endStatusOf, type End } from "../../../runs/format/end.js";
 import { factsOf, formatFor, sharedLength, writeRun } from "../../../runs/format/format.js";
 import { hasFailedItem } from "../../../runs/format/maps.js";
 import { compensatingText } from "../../../runs/format/repairs/owed.js";
-import { marks, runOf, startSelect, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../../runs/format/run.js";
+import {
+  marks,
+  runOf,
+  startSelect,
+  type Completion,
+  type DoneData,
+  type JournalEntry,
+  type RunningData,
+} from "../../../runs/format/run.js";
 import { signalsIn } from "../../../runs/views/unread.js";
 import { checkCalls, type Deadlock } from "../deadlocks.js";
 import { expectedSteps } from "../replay/forecast.js";
-import { hasFailed, isBuiltIn, isCancelled, isDroppedByFailure, isOver, outcomeOf, type Effect, type PartialCommit, type Run } from "../run.js";
+import {
+  hasFailed,
+  isBuiltIn,
+  isCancelled,
+  isDroppedByFailure,
+  isOver,
+  outcomeOf,
+  type Effect,
+  type PartialCommit,
+  type Run,
+} from "../run.js";
 import { firstStepOf } from "../steps/keys.js";
 import { takesOf, withPlaces } from "../steps/places.js";
 import { announcementOf, atMostOnce, startableSteps } from "../steps/steps.js";

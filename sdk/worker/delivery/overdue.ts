@@ -3,6 +3,7 @@
  * can still have its effect, so the compensations of its run wait for it.
  */
 import type { Clock } from "../../client/clock.js";
+import type * as web from "../../values/web.js";
 
 /** A function counts for this long after its limit, because it may never end. */
 const overdueMsMax = 60_000;
@@ -29,7 +30,7 @@ export class Overdue {
   }
 
   /** Resolves when the functions of this run have ended or no longer count, or at the abort. Undefined if it has none. */
-  wait(run: string, clock: Clock, signal: AbortSignal): Promise<void> | undefined {
+  wait(run: string, clock: Clock, signal: web.AbortSignal): Promise<void> | undefined {
     const nowMs = clock.now();
     const own = [...this.#functions].filter((one) => one.run === run && one.untilMs > nowMs);
     const last = own.at(-1);
