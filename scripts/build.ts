@@ -108,10 +108,10 @@ function filesIn(folder: string): string[] {
   return names.map((name) => posix.join(folder, ...name.split(sep)));
 }
 
-/** The frozen engines of migrations/ are JavaScript. */
+/** The frozen engines of migrations/ are JavaScript. tools/site/ has only the packages of the site's generator. */
 function sourcesIn(folder: string): string[] {
   return filesIn(folder).filter(
-    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !path.endsWith(".test.ts"),
+    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !/\.test\.ts$|^tools\/site\//.test(path),
   );
 }
 
