@@ -6,6 +6,7 @@ import { votersOf } from "../../../raft/configuration.js";
 import { SlctError } from "../../../protocol/errors.js";
 import { dueOf } from "../../../select/keys.js";
 import type { Meta, Settings } from "../../../select/types.js";
+import { countedTime } from "../counted-time.js";
 import { Engine, settings, settled } from "../engine.js";
 import { Mesh } from "../mesh.js";
 
@@ -31,8 +32,10 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
     get: (key) => engine.get(key),
     range: (options) => Promise.resolve(engine.range(options)),
   };
+  const time = countedTime();
   const timers = new Timers({
     store,
+    time,
     submit: engine.submit,
     clock: () => engine.nowMs,
     observeLateness: () => undefined,
@@ -63,7 +66,7 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
   const kinds = () =>
     engine.commands.map((command) => (command.kind === "forget" ? `forget ${command.node}` : command.kind));
   const voters = () => votersOf(raft.configuration);
-  return { timers, mesh, raft, engine, duties, errors, prepared, low, pass, kinds, voters };
+  return { timers, mesh, raft, engine, duties, errors, prepared, low, pass, kinds, voters, time };
 }
 
 describe("the settings", () => {
@@ -257,13 +260,13 @@ it("a removed member is not forgotten once more", async () => {
 });
 
 it("the timers stop with the leadership", async () => {
-  const { mesh, duties, pass } = open();
+  const { mesh, duties, pass, time } = open();
   mesh.elect("n1");
   duties.onTerm(1);
   await settled();
-  expect(vi.getTimerCount()).toBeGreaterThan(0);
+  expect(time.pending()).toBeGreaterThan(0);
   mesh.isolate("n1");
   await pass(3000);
   expect(mesh.node("n1").raft.role).not.toBe("leader");
-  expect(vi.getTimerCount()).toBe(0);
+  expect(time.pending()).toBe(0);
 });

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Feed } from "../../../cluster/requests/feed.js";
 import type { SlctError } from "../../../protocol/errors.js";
 import type { State } from "../../../select/types.js";
+import { countedTime } from "../counted-time.js";
 import { settled } from "../engine.js";
 
 beforeEach(() => {
@@ -15,7 +16,8 @@ const never = new AbortController().signal;
 const state = (id: string, version: number) => ({ id, version, status: "pending" }) as State;
 
 function open(eventsMax = 100, floor = 0, waitsMax?: number) {
-  const feed = new Feed(eventsMax, { floor, events: [] }, waitsMax);
+  const time = countedTime();
+  const feed = new Feed(eventsMax, { floor, events: [] }, waitsMax, time);
   const put = (index: number, ...ids: string[]) => {
     for (const id of ids) feed.onEffect({ kind: "chan", type: "chan.made", id }, index, 1000 + index);
     feed.onProgress();
@@ -25,7 +27,7 @@ function open(eventsMax = 100, floor = 0, waitsMax?: number) {
       (found) => found.map(({ index, id }) => `${index} ${id}`),
       (error: unknown) => [(error as SlctError).code],
     );
-  return { feed, put, events };
+  return { feed, put, events, time };
 }
 
 describe("events", () => {
@@ -73,12 +75,12 @@ describe("events", () => {
 
 describe("a long poll", () => {
   it("ends with all matching events of one entry", async () => {
-    const { put, events } = open();
+    const { put, events, time } = open();
     const found = events({ prefix: "a", waitMs: 1000 });
     put(1, "b");
     put(2, "a", "ab");
     expect(await found).toEqual(["2 a", "2 ab"]);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
   });
 
   it("ignores events up to its index", async () => {
@@ -131,7 +133,7 @@ describe("a long poll", () => {
   });
 
   it.each(["time", "abort", "close"] as const)("ends on %s and leaves nothing behind", async (how) => {
-    const { feed, put, events } = open();
+    const { feed, put, events, time } = open();
     const gone = new AbortController();
     const found = events({ waitMs: 1000, signal: gone.signal });
     await settled();
@@ -139,14 +141,14 @@ describe("a long poll", () => {
     if (how === "abort") gone.abort();
     if (how === "close") feed.close();
     expect(await found).toEqual([]);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
     put(1, "a");
   });
 });
 
 describe("a watch", () => {
   it("ends when its condition is true, at once or later", async () => {
-    const { feed } = open();
+    const { feed, time } = open();
     const isDone = (one: State | undefined) => (one?.version ?? 0) >= 3;
     const options = { waitMs: 1000, signal: never };
     await feed.watch("s", state("s", 3), isDone, options);
@@ -154,10 +156,10 @@ describe("a watch", () => {
     feed.onEffect({ kind: "state", type: "state.changed", id: "s", state: state("s", 2) }, 1, 1);
     feed.onEffect({ kind: "state", type: "state.changed", id: "t", state: state("t", 3) }, 2, 2);
     await settled();
-    expect(vi.getTimerCount()).toBe(1);
+    expect(time.pending()).toBe(1);
     feed.onEffect({ kind: "state", type: "state.changed", id: "s", state: state("s", 3) }, 3, 3);
     await watched;
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
   });
 
   it("counts against the limit together with long polls", async () => {

@@ -2,6 +2,7 @@
 import { Waits } from "../../../cluster/requests/waits.js";
 import type { Command } from "../../../select/command.js";
 import type { Ref } from "../../../select/types.js";
+import { countedTime } from "../counted-time.js";
 import { Engine } from "../engine.js";
 
 export const poll = (ref: Ref) =>
@@ -27,13 +28,15 @@ export function openWaits(
   options: { epoch?: number; waitsMax?: number; replayedTo?: number } = {},
 ) {
   const errors: string[] = [];
+  const time = countedTime();
   const waits = new Waits({
     ...{ node: "n1", epoch: 1, waitsMax: 100, submit: engine.submit, clock: () => engine.nowMs, ...options },
+    time,
     onError: (message) => errors.push(message),
   });
   engine.listen(({ effects }, { index, command }) => {
     for (const effect of effects) waits.onEffect(effect, index);
     if (command.kind === "forget") waits.onForgotten(index);
   });
-  return { engine, waits, errors };
+  return { engine, waits, errors, time };
 }

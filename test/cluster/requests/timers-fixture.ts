@@ -4,6 +4,7 @@ import { Timers } from "../../../cluster/requests/deadlines/timers.js";
 import { keys } from "../../../select/keys.js";
 import type { Command } from "../../../select/command.js";
 import type { State } from "../../../select/types.js";
+import { countedTime } from "../counted-time.js";
 import { Engine } from "../engine.js";
 
 export const startMs = 1_000_000;
@@ -22,6 +23,7 @@ export function open() {
     engine.nowMs = Math.max(engine.nowMs, Date.now());
     return engine.submit(command);
   };
+  const time = countedTime();
   const timers = new Timers({
     store: {
       get: (key) => engine.get(key),
@@ -33,6 +35,7 @@ export function open() {
       },
     },
     submit: commit,
+    time,
     clock: () => Date.now(),
     observeLateness: (seconds) => expect(seconds).toBeGreaterThanOrEqual(0),
     onError: (error) => errors.push(error),
@@ -42,5 +45,5 @@ export function open() {
   });
   const expired = () => engine.commands.flatMap((command) => (command.kind === "expire" ? [command.keys] : []));
   const isAwake = (id: string) => (engine.get(keys.state(id)) as State).status === "pending";
-  return { engine, timers, world, commit, expired, isAwake, errors };
+  return { engine, timers, world, commit, expired, isAwake, errors, time };
 }

@@ -173,7 +173,7 @@ describe("overdue deadlines", () => {
 
 describe("leadership", () => {
   it("that ends stops all timers, and a new one reads them from the store", async () => {
-    const { timers, commit, expired, isAwake } = open();
+    const { timers, commit, expired, isAwake, time } = open();
     await commit(sleeper("a", startMs + 1000));
     timers.start();
     await vi.advanceTimersByTimeAsync(0);
@@ -181,7 +181,7 @@ describe("leadership", () => {
     await commit(sleeper("b", startMs + 500));
     await vi.advanceTimersByTimeAsync(5000);
     expect(expired()).toEqual([]);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
     timers.start();
     await vi.advanceTimersByTimeAsync(1);
     expect([isAwake("a"), isAwake("b")]).toEqual([true, true]);
@@ -189,7 +189,7 @@ describe("leadership", () => {
   });
 
   it("that ends during a scan or a proposal leaves no timer behind", async () => {
-    const { engine, timers, commit, world } = open();
+    const { engine, timers, commit, world, time } = open();
     await commit(sleeper("a", startMs));
     let release: () => void = () => undefined;
     world.hold = new Promise((resolve) => (release = resolve));
@@ -197,14 +197,14 @@ describe("leadership", () => {
     timers.stop();
     release();
     await vi.advanceTimersByTimeAsync(0);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
     engine.instant = false;
     timers.start();
     await vi.advanceTimersByTimeAsync(0);
     timers.stop();
     engine.commit();
     await vi.advanceTimersByTimeAsync(0);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
   });
 
   it("that cannot commit reads all deadlines again later", async () => {

@@ -32,12 +32,12 @@ describe("a wait", () => {
   });
 
   it("gets a later result without a second entry", async () => {
-    const { engine, waits } = openWaits();
+    const { engine, waits, time } = openWaits();
     const response = waits.submit(poll, { waitMs: 1000, signal: never });
     await engine.submit(create("a"));
     expect(await response).toMatchObject({ index: 3, outcome: { answer: { handOuts: [{ state: { id: "a" } }] } } });
     expect(engine.commands).toHaveLength(2);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
   });
 
   it("gets a result that arrives before it knows that it is parked", async () => {
@@ -91,7 +91,7 @@ describe("a wait", () => {
     ["poll", poll, "parked"],
     ["recv", (ref: Ref) => select("recv", ref), "timeout"],
   ] as const)("of kind %s that cannot be withdrawn is withdrawn later", async (_, build, end) => {
-    const { engine, waits } = openWaits();
+    const { engine, waits, time } = openWaits();
     const response = kindOf(waits.submit<Waitable>(build, { waitMs: 1000, signal: never }));
     await settled();
     engine.outage = new SlctError("no_leader", "gone");
@@ -102,7 +102,7 @@ describe("a wait", () => {
     await vi.advanceTimersByTimeAsync(500);
     expect(engine.commands.filter(({ kind }) => kind === "withdraw")).toHaveLength(1);
     expect(engine.machine.demandCount).toBe(0);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(time.pending()).toBe(0);
   });
 
   it("gets a value that arrives before its withdrawal fails", async () => {
@@ -144,7 +144,7 @@ it("waits with the same Request-Id get the same result", async () => {
 
 describe("a client that goes away", () => {
   it.each(["before", "while"])("%s it is parked leaves nothing", async (when) => {
-    const { engine, waits } = openWaits();
+    const { engine, waits, time } = openWaits();
     const gone = new AbortController();
     engine.instant = false;
     const response = kindOf(waits.submit(poll, { waitMs: 1000, signal: gone.signal }));
@@ -155,7 +155,7 @@ describe("a client that goes away", () => {
     await settled();
     engine.commit();
     expect(await response).toBe("parked");
-    expect([engine.machine.demandCount, vi.getTimerCount()]).toEqual([0, 0]);
+    expect([engine.machine.demandCount, time.pending()]).toEqual([0, 0]);
   });
 
   it.each(["at once", "later"])("N18 releases what it was delivered %s", async (when) => {
@@ -287,12 +287,12 @@ describe("deliveries to an earlier run of the node", () => {
 });
 
 it("closing ends all present and future waits", async () => {
-  const { engine, waits } = openWaits();
+  const { engine, waits, time } = openWaits();
   const first = kindOf(waits.submit(poll, { waitMs: 60_000, signal: never }));
   await settled();
   waits.close();
   const second = kindOf(waits.submit(poll, { waitMs: 60_000, signal: never }));
   await vi.advanceTimersByTimeAsync(0);
   expect([await first, await second]).toEqual(["parked", "parked"]);
-  expect([waits.count, engine.machine.demandCount, vi.getTimerCount()]).toEqual([0, 0, 0]);
+  expect([waits.count, engine.machine.demandCount, time.pending()]).toEqual([0, 0, 0]);
 });
