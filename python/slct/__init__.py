@@ -1,6 +1,6 @@
 """Workflows, activities and the client for slct, a service for durable workflows.
 
-What is read equals what was written, in type and content. A value that cannot be stored raises `invalid_value` with its
+A stored value comes back with the same type and content. A value that cannot be stored raises `invalid_value` with its
 path, such as `input.items[2].price`, before anything is sent. As the result of a step or an activity, it pauses the run
 that gets it. These can be stored:
 

@@ -253,6 +253,33 @@ def test_a_repeated_call_keeps_its_key_while_its_effect_is_unknown(start, error,
     assert numbered(keys) == expected
 
 
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="Only the steps in the tool's own scope keep their keys.")
+@pytest.mark.parametrize("place", ["child", "map"])
+def test_a_repeated_call_keeps_the_keys_of_its_children_and_maps(slct_cluster, start, place):
+    keys = []
+
+    @slct.step(retry=ONCE)
+    async def charge(order: int) -> None:
+        keys.append(slct.current_step().idempotency_key)
+        raise ConnectionError
+
+    @slct.workflow(version=1)
+    async def payment(order: int) -> None:
+        await charge(order)
+
+    @function_tool
+    async def pay(order: int) -> str:
+        await (slct.call(payment, order) if place == "child" else slct.map(charge, [order]))
+        return "paid"
+
+    async def code():
+        await converse([pay], *[[call("pay", order=7)]] * 2)
+
+    slct_cluster.worker([payment])
+    start(code).result()
+    assert numbered(keys) == [0, 0]
+
+
 def test_other_arguments_a_twin_call_and_another_conversation_get_new_keys(start):
     keys = []
 

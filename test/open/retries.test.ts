@@ -1,6 +1,6 @@
 /** A retry repeats what has failed, and nothing else. */
 import { expect, test } from "vitest";
-import { workflow, type RunContext } from "../../sdk/sdk.js";
+import { typed, workflow, type RunContext } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
 import { attempt, call, client, cluster, count, effect, fragile } from "./stage.js";
 import { outside, useStage, work, type Code } from "./stage.js";
@@ -88,4 +88,21 @@ test.fails("A retry repeats the children that have failed side by side, in whate
   outside.isDown = false;
   expect(await attempt(run.retry())).toBe(true);
   rule(count("pay")).toBe(3);
+});
+
+test.fails("A retry does not use a payment again that a compensation has refunded after a later step.", async () => {
+  const order = workflow("order", { version: 1, signals: { paid: typed<string>() } }, async (p) => {
+    const payment = await p.inbox("paid");
+    await effect(p, "book");
+    p.defer(() => effect(p, `refund ${payment}`));
+    await fragile(p, `ship ${payment}`);
+  });
+  work(order);
+  const run = await client.start(order, null);
+  await run.tell("paid", "first");
+  await cluster.advance("1m");
+  expect(count("refund first")).toBe(1);
+  outside.isDown = false;
+  await attempt(run.retry());
+  rule(count("ship first")).toBe(0);
 });

@@ -147,7 +147,7 @@ async function findGap(
   if (CompleteUntil === undefined || (await hasRunBefore(source, CompleteUntil + 1))) return undefined;
   const since = new Date(CompleteUntil).toISOString();
   const lost = `runs that ended after ${since} may have been deleted before their export`;
-  const goOn = "To go on without them, add --accept-gap once.";
+  const goOn = "To continue without those runs, add --accept-gap once.";
   const retention = spanText(retentionMs);
   if (nowMs - CompleteUntil > retentionMs) {
     const reason = `That is ${spanText(nowMs - CompleteUntil)} ago, and the retention time is ${retention}.`;
