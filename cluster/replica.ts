@@ -325,22 +325,34 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     return this.#closed;
   }
 
+  /** A damaged store fails each part that reads it. The later parts must still stop, and release the data directory. */
   async #stop(): Promise<void> {
-    await this.callbacks.close();
-    // The node may stop before its first tick with settings, and must still upload its log.
-    this.#backup.tick();
-    for (const cancel of this.#timers) cancel();
-    this.requests.close();
-    await this.members.close();
-    this.health.close();
-    await this.#driver.close();
-    await this.#opened.events?.write({ ...this.requests.feed.end(), applied: this.store.appliedIndex });
-    this.settings.close();
-    await Promise.all([this.#backup.close(), this.sweeper.close()]);
-    await this.snapshots.close();
-    await this.#peers?.close();
-    await this.log.close();
-    await this.store.close();
+    const steps = [
+      () => this.callbacks.close(),
+      // The node may stop before its first tick with settings, and must still upload its log.
+      () => this.#backup.tick(),
+      () => this.#timers.forEach((cancel) => cancel()),
+      () => this.requests.close(),
+      () => this.members.close(),
+      () => this.health.close(),
+      () => this.#driver.close(),
+      () => this.#opened.events?.write({ ...this.requests.feed.end(), applied: this.store.appliedIndex }),
+      () => this.settings.close(),
+      () => Promise.all([this.#backup.close(), this.sweeper.close()]),
+      () => this.snapshots.close(),
+      () => this.#peers?.close(),
+      () => this.log.close(),
+      () => this.store.close(),
+    ];
+    const errors: unknown[] = [];
+    for (const step of steps) {
+      try {
+        await step();
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
   }
 
   #tick(): void {

@@ -234,7 +234,7 @@ export class Requests {
 
   /** Ends all proposals and reads, and refuses new ones. */
   close(): void {
-    this.timers.stop();
+    this.timers.close();
     this.#wakings.close();
     this.proposals.close();
     this.groups.close();

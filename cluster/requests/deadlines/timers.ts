@@ -64,6 +64,7 @@ export class Timers {
   readonly #removalsAmongTimers: Expiry;
   /** Counts starts and stops. */
   #reign = 0;
+  #isClosed = false;
 
   constructor({ time = systemTime, observeLateness, ...given }: TimersOptions) {
     const { clock, store } = given;
@@ -97,6 +98,7 @@ export class Timers {
 
   /** This node leads, and has applied all entries of earlier terms. */
   start(): void {
+    if (this.#isClosed) return;
     this.stop();
     const reign = this.#reign;
     // The timers come first, and have the disk for themselves.
@@ -112,6 +114,12 @@ export class Timers {
     this.#urgent.stop();
     this.#removals.stop();
     this.#removalsAmongTimers.stop();
+  }
+
+  /** Stops for good. A node that is closing can still win an election, and must then not read its closed store. */
+  close(): void {
+    this.#isClosed = true;
+    this.stop();
   }
 
   /**

@@ -207,6 +207,15 @@ describe("leadership", () => {
     expect(time.pending()).toBe(0);
   });
 
+  it("that begins while the node closes neither reads the store nor sets a timer", async () => {
+    const { timers, commit, world, time } = open();
+    await commit(sleeper("a", startMs + 1000));
+    timers.close();
+    timers.start();
+    await vi.advanceTimersByTimeAsync(0);
+    expect([world.rangeCalls, time.pending()]).toEqual([0, 0]);
+  });
+
   it("that cannot commit reads all deadlines again later", async () => {
     const { engine, timers, commit, isAwake } = open();
     await commit(sleeper("a", startMs + 100));
