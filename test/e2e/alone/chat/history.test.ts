@@ -59,8 +59,7 @@ function app({ cluster = plain, agent, refuses, words = ["Done."], classifies, w
       return Promise.resolve({ stream: streamOf(parts) });
     },
   });
-  const options = { endpoints: [cluster.member("n1").api], namespace: `shop${count++}`, ...own };
-  const client = createClient(options);
+  const client = createClient({ endpoints: [cluster.member("n1").api], namespace: `shop${count++}`, ...own });
   const inputs: UIMessage[][] = [];
   const deploy = (version = 1, changed = agent) => {
     const chat = workflow("chat", { version }, async (p, messages: UIMessage[]) => {
@@ -71,7 +70,7 @@ function app({ cluster = plain, agent, refuses, words = ["Done."], classifies, w
     });
     const workflows = [chat, ...(more?.workflows ?? [])];
     const running = worker({
-      ...options,
+      client,
       lease: "30s",
       grace: 0,
       warn: () => undefined,
@@ -248,7 +247,10 @@ test("the next message starts after a bug, and after a deployment that has left 
     "tool-pay output-available",
     "Done.",
   ]);
-  expect(await statuses()).toEqual(["cancelled", "terminated", "completed"]);
+  // The second turn keeps its cancellation until a worker of its version can run its compensations.
+  expect(await statuses()).toEqual(["cancelled", "pending", "completed"]);
+  deploy(1);
+  await waitFor("the end of the second turn", async () => (await statuses())[1] === "cancelled");
 });
 
 test("the server follows what a page removes, and refuses a page that has not seen the last turn", async () => {
