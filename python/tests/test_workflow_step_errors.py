@@ -1,5 +1,6 @@
 """What follows a step that has ended with an exception or a timeout."""
 
+import asyncio
 import threading
 
 import pytest
@@ -61,3 +62,20 @@ def test_a_compensation_waits_for_the_thread_of_a_step_that_has_timed_out(work):
     with pytest.raises(slct.Failure):
         work.client.start(order).result(timeout=PATIENCE)
     assert wait_for(lambda: len(effects) == 2 and effects) == ["charged", "refunded"]
+
+
+@pytest.mark.parametrize("is_gathered", [True, False])
+def test_a_failed_task_is_reported_only_if_nothing_awaits_it(slct_cluster, caplog, is_gathered):
+    async def fail() -> None:
+        raise slct.Failure("down")
+
+    @slct.workflow(version=1)
+    async def order() -> int:
+        task = asyncio.create_task(fail())
+        if not is_gathered:
+            await asyncio.sleep(60)
+        return len(await asyncio.gather(task, asyncio.sleep(60), return_exceptions=True))
+
+    slct_cluster.worker([order])
+    assert slct_cluster.client.start(order).result() == 2
+    assert ("nothing awaits the task" in caplog.text) != is_gathered

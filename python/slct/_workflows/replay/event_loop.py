@@ -198,7 +198,8 @@ class EventLoop(Loop):
     def _review(self, task: Any) -> None:
         if not task._log_traceback:
             task.scope.failed_tasks.pop(task, None)
-        elif not task.scope.is_over:
+        # With `return_exceptions`, a `gather` reads the exceptions only when all its tasks have ended.
+        elif not task.scope.is_over and task.gathering is None:
             self._execution.warn(f"nothing awaits the task of {task.branch.place} yet: it raised {task._exception!r}")
 
     def _fire(self, timer: _Timer, operation: Operation, place: str | None) -> None:
