@@ -1,3 +1,4 @@
+/** Lets a test see whether a part of a node leaves timers behind. */
 import { systemTime, type Time } from "../../cluster/environment.js";
 
 /**
