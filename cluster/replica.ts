@@ -327,7 +327,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
 
   /** A damaged store fails each part that reads it. The later parts must still stop, and release the data directory. */
   async #stop(): Promise<void> {
-    const steps = [
+    const steps: (() => unknown)[] = [
       () => this.callbacks.close(),
       // The node may stop before its first tick with settings, and must still upload its log.
       () => this.#backup.tick(),
