@@ -5,7 +5,8 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { root } from "../../tidy/sources.js";
 
-const limitMs = 900_000;
+/** Ends a pytest that hangs. The tests of workflows take eight minutes, and three times as long on a busy machine. */
+const limitMs = 2_700_000;
 export const pytestOptions = { timeout: limitMs + 30_000 };
 
 export async function pytest([program = "", ...words]: readonly string[]): Promise<void> {
