@@ -14,3 +14,12 @@ test("an entry of a newer version is refused with that reason", () => {
   entry[0] = 2;
   expect(() => decodeEntry(entry)).toThrow(/written by a newer version of slct/);
 });
+
+test.each(["a", "한", "a\ud800", "\udc00b", `${"a".repeat(100)}\ud800`])(
+  "the node that has proposed the text %j applies the same command as the others",
+  (id) => {
+    const known = { origin: { node: "n1", epoch: 1, seq: 1 }, command: { kind: "delete", id, force: true } } as const;
+    const entry = encodeEntry(known.origin, known.command);
+    expect(decodeEntry(entry, known)).toEqual(decodeEntry(entry));
+  },
+);
