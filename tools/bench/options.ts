@@ -27,7 +27,7 @@ how
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
   --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs, --queries and --full (1)
   --seconds N        duration of each measurement (8; with --workflows and --cells 3 per round)
-  --warmup N         seconds before each measurement that do not count (2; with --workflows 15 in all, with --cells 30)
+  --warmup N         seconds before each measurement that do not count (2; with --workflows 6, with --cells 30)
   --rounds N         with --backup, --cells, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1);
                      with --full: how many runs to measure (600000)
@@ -64,7 +64,7 @@ const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
   queries: { nodes: "1" },
-  workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
+  workflows: { seconds: "3", warmup: "6", rounds: "3", nodes: "1,3" },
 };
 
 export interface BenchOptions {

@@ -7,9 +7,9 @@ import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
 import { freshPrefix } from "../load/workload.js";
 
 const versions = {
-  "@restatedev/restate-server": "1.7.12",
-  "@restatedev/restate-sdk": "1.17.2",
-  "@restatedev/restate-sdk-clients": "1.17.2",
+  "@restatedev/restate-server": "1.8.1",
+  "@restatedev/restate-sdk": "1.18.4",
+  "@restatedev/restate-sdk-clients": "1.18.4",
 };
 const serviceFile = new URL("restate-service.js", import.meta.url);
 

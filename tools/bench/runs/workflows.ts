@@ -17,12 +17,15 @@ import type { Engine } from "../workflows/engine.js";
 import { canRunWorkflows } from "../workflows/python-worker.js";
 import { measureRound, type Round } from "../workflows/round.js";
 import { openSlct } from "../workflows/slct-engine.js";
-import { figureName, nodesText, oneStep, workflowLoads, type WorkflowLoad } from "../workflows/workloads.js";
+import { figureName, nodesText, workflowLoads, type WorkflowLoad } from "../workflows/workloads.js";
 
 interface Row {
   readonly load: WorkflowLoad;
   readonly connections: number;
 }
+
+/** The first workload is warmed up this many times as long, because it finds new processes. */
+const newProcessFactor = 3;
 
 export async function workflows(dir: string, options: BenchOptions, found: Found): Promise<void> {
   const rows = rowsOf(options);
@@ -33,10 +36,10 @@ export async function workflows(dir: string, options: BenchOptions, found: Found
       for (const [name, open] of openersOf(dir, nodes, options)) {
         const engine = await open();
         engines.set(name, engine);
-        await warmUp(engine, rows, options);
         if (nodes === 1) freeze(engine);
       }
       for (const row of rows) {
+        await warmUp(engines, row, options.warmupSeconds * (row === rows[0] ? newProcessFactor : 1));
         const rounds = await inTurns(engines, row, { ...options, dir });
         const named: Found = (text, values) =>
           found(figureName(row.load, row.connections, nodesText(nodes) + text), values);
@@ -81,13 +84,14 @@ function canRun(engine: Engine, { load }: Row): boolean {
   return load.needs === undefined || engine[load.needs] !== undefined;
 }
 
-async function warmUp(engine: Engine, rows: readonly Row[], { warmupSeconds }: BenchOptions): Promise<void> {
-  for (const { load, connections } of rows.filter((row) => canRun(engine, row)))
-    await measureRound(
-      engine,
-      { ...load, run: load.warmup ?? load.run },
-      { seconds: warmupSeconds / rows.length, connections },
-    );
+/** For some seconds after a change of the workload, V8 compiles its functions again. A round in that time would measure V8. */
+async function warmUp(engines: ReadonlyMap<string, Engine>, row: Row, seconds: number): Promise<void> {
+  for (const engine of engines.values())
+    if (canRun(engine, row)) await whileThawed(engine, () => rehearse(engine, row, seconds));
+}
+
+async function rehearse(engine: Engine, { load, connections }: Row, seconds: number): Promise<void> {
+  await measureRound(engine, { ...load, run: load.warmup ?? load.run }, { seconds, connections });
 }
 
 /** Each round begins with another engine. @returns the rounds of each engine */
@@ -103,7 +107,7 @@ async function inTurns(
     for (const [name, engine] of order) {
       await whileThawed(engine, async () => {
         // These runs open the connections that have timed out meanwhile.
-        await measureRound(engine, oneStep, { seconds: seconds / 10, connections });
+        await rehearse(engine, row, seconds / 10);
         const counters = async () => ({ ...(await engine.counters?.()), diskKb: deviceWrittenBytes(dir) / 1000 });
         measured.get(name)?.push(await measureRound({ ...engine, counters }, load, { seconds, connections }));
       });
