@@ -27,6 +27,7 @@ const nothing: Gauges = {
   },
   states: () => ({ waiting: 0, pending: 0, running: 0, done: 0, paused: 0 }),
   values: () => ({ sent: 0, received: 0, buffered: 0 }),
+  changeCount: () => 0,
   alarms: () => [],
   holds: () => [],
   work: () => Promise.resolve([]),

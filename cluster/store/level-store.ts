@@ -41,6 +41,7 @@ const flushCommandsMax = 50_000;
 const backgroundShare = 0.25;
 
 export class LevelStore implements Store {
+  changeCount = 0;
   readonly search: SearchIndex;
   readonly #records: LevelRecords;
   readonly #collector: Collector;
@@ -127,17 +128,20 @@ export class LevelStore implements Store {
 
   put(key: string, value: unknown, isNew = false): void {
     invariant(value !== undefined, "a record is put, not deleted");
+    this.changeCount += 1;
     this.search.note(key, value);
     this.#changing().set(key, value, isNew);
   }
 
   del(key: string): void {
+    this.changeCount += 1;
     this.search.note(key, undefined);
     this.#changing().set(key, undefined, false);
   }
 
   take(changes: Changes): void {
     const overlay = this.#changing();
+    this.changeCount += changes.writes.size;
     for (const [key, value] of changes.writes) this.search.note(key, value);
     overlay.take(changes);
     void overlay.settle();

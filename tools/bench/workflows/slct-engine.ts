@@ -71,11 +71,16 @@ export function programsOf(client: Client): Programs {
 
 /** HTTP requests to all nodes; log entries and synced writes of one node. */
 function countersOf(texts: readonly string[]): Record<string, number> {
-  const routes = texts.join("\n").matchAll(/^slct_http_request_seconds_count\{(?!.*"\/metrics").* (\d+)$/gm);
   const mean = (name: string) => sum(texts.map((text) => metric(text, name))) / texts.length;
   return {
-    requests: sum([...routes].map(([, count]) => Number(count))),
+    requests: sum(texts.map(requestsIn)),
     entries: mean("slct_entries_applied_total"),
     syncs: mean("slct_log_sync_seconds_count"),
   };
+}
+
+/** The HTTP requests that a node has served, by the text of its metrics. Those for the metrics do not count. */
+export function requestsIn(text: string): number {
+  const routes = text.matchAll(/^slct_http_request_seconds_count\{(?!.*"\/metrics").* (\d+)$/gm);
+  return sum([...routes].map(([, count]) => Number(count)));
 }
