@@ -52,15 +52,22 @@ export type NodeHead =
   | PartHead
   | readonly [bodyBytes: 0, kind: "pong" | "close"];
 
+const methodForm = /^[A-Z]+$/;
+const urlForm = /^\/[!-~]*$/;
+/** A value may have the characters that HTTP allows. */
+const headerValueForm = /^[\t -~\x80-\xff]*$/;
+
+// The checks below read a head by index, because destructuring a list makes an iterator for each message.
+
 export function isClientHead(head: readonly unknown[]): head is ClientHead {
-  const [bodyBytes, kind, number, method, url, headers] = head;
+  const { 0: bodyBytes, 1: kind, 2: number, 3: method, 4: url, 5: headers } = head;
   if (kind === "part") return isWhole(number);
   if (kind !== "request") return bodyBytes === 0 && (kind === "ping" || (kind === "cancel" && isWhole(number)));
-  return isWhole(number) && matches(method, /^[A-Z]+$/) && matches(url, /^\/[!-~]*$/) && areHeaders(headers);
+  return isWhole(number) && matches(method, methodForm) && matches(url, urlForm) && areHeaders(headers);
 }
 
 export function isNodeHead(head: readonly unknown[]): head is NodeHead {
-  const [bodyBytes, kind, number, status, headers] = head;
+  const { 0: bodyBytes, 1: kind, 2: number, 3: status, 4: headers } = head;
   if (kind === "part") return isWhole(number);
   if (kind !== "response") return bodyBytes === 0 && (kind === "pong" || kind === "close");
   return isWhole(number) && isWhole(status) && areHeaders(headers);
@@ -74,10 +81,11 @@ function matches(value: unknown, pattern: RegExp): boolean {
   return typeof value === "string" && pattern.test(value);
 }
 
-/** A value may have the characters that HTTP allows. */
 function areHeaders(headers: unknown): boolean {
   if (typeof headers !== "object" || headers === null) return false;
-  return Object.values(headers).every((value) => matches(value, /^[\t -~\x80-\xff]*$/));
+  for (const value of Object.values(headers))
+    if (typeof value !== "string" || !headerValueForm.test(value)) return false;
+  return true;
 }
 
 export function headLine(head: ClientHead | NodeHead): string {
