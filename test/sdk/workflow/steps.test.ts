@@ -3,9 +3,30 @@
  */
 import { describe, expect, test } from "vitest";
 import { Failure, workflow, type StepContext } from "../../../sdk/sdk.js";
+import { lookOfStep } from "../../../sdk/workflow/steps/catch-up.js";
+import { codingOfStep } from "../../../sdk/workflow/steps/room.js";
 import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
+
+test("`p` and the context of a step can be destructured and spread, and their getters add no symbol", async () => {
+  const symbols: symbol[][] = [];
+  const copied = <Context extends { readonly signal: AbortSignal }>(context: Context) => {
+    const copy = { ...context };
+    symbols.push(Object.getOwnPropertySymbols(copy));
+    const heir = Object.create(context) as Context;
+    expect(copy.signal).toBeInstanceOf(AbortSignal);
+    expect(heir.signal).toBe(copy.signal);
+    return copy;
+  };
+  const { result } = await start(async (p) => {
+    const { step } = copied(p);
+    return step("count", (context) => copied(context).attempt);
+  });
+  expect(await result()).toBe(1);
+  // The functions of the library that get a copy of a step's context need its two symbols.
+  expect(symbols).toEqual([[], [codingOfStep, lookOfStep]]);
+});
 
 describe("steps", () => {
   test("R22 are done once, whatever is waited for behind them", async () => {
