@@ -21,7 +21,7 @@ export function isInterruptible({ phase }: Run, branch: Branch): boolean {
 }
 
 /** The children that this operation awaits, and whose calls are interrupted. A scope may await a call of outer code. */
-export function interruptedCalls({ code }: Run, open: Open): string[] {
+export function interruptedCalls({ children }: Run, open: Open): string[] {
   const awaited = open.kind === "select" ? open.cases.flatMap(({ Chan }) => resultOwner(Chan) ?? []) : [];
-  return awaited.filter((id) => code.calls.get(id)?.branch.cancellation.reason !== undefined);
+  return awaited.filter((id) => children?.calls.get(id)?.branch.cancellation.reason !== undefined);
 }

@@ -8,7 +8,7 @@
 import { resultChannel } from "../../protocol/frozen/names.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import type { OpenSelect } from "./open.js";
-import type { Effect } from "./run.js";
+import type { Effect } from "./commit/unstored.js";
 
 export interface Deadlock {
   readonly kind: "deadlock";

@@ -10,16 +10,17 @@ import { readAs } from "../../../runs/format/format.js";
 import type { JournalEntry, Received } from "../../../runs/format/run.js";
 import { handoverIn } from "../../../runs/rules/unread-values.js";
 import { withFailedIterations } from "../../../runs/rules/rewind/values.js";
-import type { OpenSelect } from "../open.js";
-import type { Contest, Run } from "../run.js";
+import type { Contest, OpenSelect } from "../open.js";
+import type { Run } from "../run.js";
+import { ensureWithdrawn } from "./unstored.js";
 
 /** @param branches the operations of the branches among the cases of the select */
 export function beginContest(run: Run, select: OpenSelect, branches: readonly string[]): void {
-  if (branches.length + Number(select.isOffer ?? false) > 1) run.code.contests.set(select.op, { branches });
+  if (branches.length + Number(select.isOffer ?? false) > 1) (run.contests ??= new Map()).set(select.op, { branches });
 }
 
-export function isInContest({ code }: Run, op: string): boolean {
-  return [...code.contests.values()].some(({ branches }) => branches.some((branch) => isIn(branch, op)));
+export function isInContest({ contests }: Run, op: string): boolean {
+  return [...(contests?.values() ?? [])].some(({ branches }) => branches.some((branch) => isIn(branch, op)));
 }
 
 /** Whether these entries, or the finished iterations of these loops, have sent or received at a shared channel. */
@@ -30,13 +31,13 @@ export function hasHandedOver(run: Run, entries: readonly JournalEntry[], loops:
 }
 
 /** Withdraws the selects of the branches that have lost. Call it when the code has had all its turns. */
-export function stopLosers(run: Run): void {
-  const { open, code } = run;
-  for (const [op, contest] of code.contests) {
+export function stopLosers(run: Run, contests: Map<string, Contest>): void {
+  const { open } = run;
+  for (const [op, contest] of contests) {
     const offering = contest.branches.filter((branch) => open.hasOfferIn(branch));
     const select = open.get(op);
     // An interruption ends the select, but a protected branch continues.
-    if (select === undefined && offering.length === 0) code.contests.delete(op);
+    if (select === undefined && offering.length === 0) contests.delete(op);
     if (offering.length === 0 && !(select?.kind === "select" && select.isOffer)) continue;
     contest.winner ??= winnerOf(run, contest);
     if (contest.winner !== undefined)
@@ -45,15 +46,15 @@ export function stopLosers(run: Run): void {
 }
 
 /** The selects whose own cases at shared channels have lost against one of their branches. */
-export function mutedSelects({ code, open }: Run): string[] {
+export function mutedSelects({ open }: Run, contests: ReadonlyMap<string, Contest>): string[] {
   const isOffer = (op: string) => (open.get(op) as OpenSelect | undefined)?.isOffer;
-  return [...code.contests].flatMap(([op, { winner }]) => (winner !== undefined && isOffer(op) ? op : []));
+  return [...contests].flatMap(([op, { winner }]) => (winner !== undefined && isOffer(op) ? op : []));
 }
 
 function winnerOf(run: Run, { branches }: Contest): string | undefined {
   const branchOf = (op: string) => branches.find((branch) => isIn(branch, op));
   const first = run.journal.entries.find((entry) => branchOf(entry.op) && hasHandedOver(run, [entry]));
-  const [loop] = [...run.durable.loops].find(([op, { handedOver }]) => handedOver && branchOf(op)) ?? [];
+  const [loop] = [...(run.loops?.frames ?? [])].find(([op, { handedOver }]) => handedOver && branchOf(op)) ?? [];
   return branchOf(loop ?? first?.op ?? "");
 }
 
@@ -64,10 +65,11 @@ function winnerOf(run: Run, { branches }: Contest): string | undefined {
 function silence({ open, selects, unstored }: Run, branch: string): void {
   for (const one of open.values()) {
     if (one.kind !== "select" || !isIn(branch, one.op)) continue;
-    for (const group of [open.newWaits, open.newCalls, open.watchedCalls]) group.delete(one);
+    open.unqueue(one);
     if (!selects.registered.delete(one.op)) continue;
-    unstored.cancels.add(one.op);
-    unstored.interrupted.add(one.op);
+    const { cancels, interrupted } = ensureWithdrawn(unstored);
+    cancels.add(one.op);
+    interrupted.add(one.op);
   }
 }
 

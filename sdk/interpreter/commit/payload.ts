@@ -10,7 +10,7 @@ import { shelvedIn } from "../../values/stored/shelf.js";
 import { isOfStore, sizeText } from "../../values/stored/size.js";
 import { measure } from "../../values/stored/walk.js";
 import type { Commit } from "./commit.js";
-import type { Effect } from "../run.js";
+import type { Effect } from "./unstored.js";
 
 interface Part {
   readonly name: string;

@@ -16,7 +16,9 @@ import { Journal } from "../replay/journal.js";
 import { bytesOf, fullestPart, isAboutValues, tooMany, type Sent } from "./payload.js";
 import { canJoinPartialCommits } from "./parts.js";
 import { plainRequestOf, type NamedStart, type Request } from "./request.js";
-import { isBuiltIn, type Effect, type Origin, type Run } from "../run.js";
+import { isBuiltIn, type Origin } from "../origin.js";
+import type { Effect } from "./unstored.js";
+import { keptValuesOf, type Run } from "../run.js";
 import { moveOf } from "../replay/since.js";
 import { isAtMostOnce } from "../open.js";
 import { packRetries, unpackRetries } from "../../../runs/format/failed-steps.js";
@@ -95,7 +97,9 @@ export function doubtfulRefusal(error: unknown): SlctError | undefined {
 
 /** A fingerprint that is the same for two commits of a run if its code has got no further between them. */
 export function progressFingerprint(run: Run): string {
-  return fingerprint([run.journal.entries.length, ...Array.from(run.durable.loops.values(), ({ n }) => n)].join());
+  return fingerprint(
+    [run.journal.entries.length, ...Array.from(run.loops?.frames.values() ?? [], ({ n }) => n)].join(),
+  );
 }
 
 export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
@@ -116,10 +120,10 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
     }
     case "resolved": {
       const { result } = refusal;
-      const { results, interrupted } = run.unstored;
+      const { results, withdrawn } = run.unstored;
       const isNew = !results.some(({ Select }) => Select === result.Select);
       const isNeeded =
-        isNew && (interrupted.has(result.Select) || run.open.has(result.Select) || isStranded(run, result));
+        isNew && (withdrawn?.interrupted.has(result.Select) || run.open.has(result.Select) || isStranded(run, result));
       if (isNeeded) return { ...rewind(run, { results: [...results, result] }), taken: result.Select };
       const Cancel = (body.Cancel ?? []).filter((select) => select !== result.Select);
       return { kind: "keepSelect", result, commit: changed(commit, { Cancel }) };
@@ -144,7 +148,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
       if (errors.size === 0) return { kind: "resend", commit: changed(commit, { Strict: undefined }) };
       // A commit may hold a copy of a start, and two starts may have one ID. So they are told by their seeds.
       const refused = new Map(run.origin.refused);
-      for (const [op, effect] of run.unstored.effects) {
+      for (const [op, effect] of run.unstored.outside?.effects ?? []) {
         const error = effect.kind === "spawn" && errors.get(effect.spawn.data.seed);
         if (error) refused.set(op, error);
       }
@@ -173,7 +177,7 @@ export function unchanged(run: Run): Rewind {
 /** Lets the code execute again, and get the error at the effect that has caused it. */
 function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError): Remedy {
   // If several effects match, the last one is blamed. If it was another one, the next commit is refused too.
-  const [op] = [...run.unstored.effects].findLast(([, effect]) => isIt(effect)) ?? [];
+  const [op] = [...(run.unstored.outside?.effects ?? [])].findLast(([, effect]) => isIt(effect)) ?? [];
   return rewind(run, op === undefined ? { error } : { refused: new Map(run.origin.refused).set(op, error) });
 }
 
@@ -278,7 +282,7 @@ export function withGiven(run: Run, stored: RunningData): { data: RunningData; a
     ...packRetries(retries),
     begun: begun.filter(({ op }) => !ops.has(op)),
     ended: ended.filter(({ op }) => !ops.has(op)),
-    received: run.durable.takeover.received,
+    received: keptValuesOf(run),
   };
   return { data, added };
 }
@@ -292,7 +296,7 @@ export function rescuedData(run: Run, { begun, why, sources }: Loss): RunningDat
   for (const { step, attempt } of begun) {
     const { op } = step;
     if (ended.has(op)) continue;
-    const failed = run.phase.is === "broken" ? run.durable.retries.get(op) : undefined;
+    const failed = run.phase.is === "broken" ? run.attempts?.retries.get(op) : undefined;
     if (isAtMostOnce(step)) ended.set(op, lostEntry(step, why));
     else if (failed && attemptsMade(failed) === attempt && !failed.isExhausted) retries.set(op, failed);
     else retries.set(op, lostRetry(run, step, { attempt, why }, retries.get(op)));

@@ -30,7 +30,8 @@ import { entryOf } from "../replay/journal.js";
 import { hasUnfinishedScope } from "./protected-scopes.js";
 import { rescuedData, withGiven, type Loss } from "../commit/refusals.js";
 import { requestOf, type Request, type Setting } from "../commit/request.js";
-import { isBuiltIn, type Run } from "../run.js";
+import { isBuiltIn } from "../origin.js";
+import type { Run } from "../run.js";
 
 /** The data and results from which a worker ends a run whose code it cannot execute. */
 export interface Wreck {
@@ -63,10 +64,15 @@ export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
 const childrenMax = 1023;
 
 /** A child whose start no commit has stored does not exist. */
-function childrenToCancel({ code, unstored }: Run): string[] {
-  const ids = new Set([...unstored.bound, ...code.ownedChildren.keys(), ...code.calls.keys()]);
-  const unsent = [...unstored.effects.values(), ...Array.from(code.postponed.values(), ({ effect }) => effect)];
-  for (const effect of unsent) if (effect.kind === "spawn") ids.delete(effect.spawn.id);
+function childrenToCancel({ children, places, unstored: { outside } }: Run): string[] {
+  const ids = new Set([
+    ...(outside?.bound ?? []),
+    ...(children?.owned.keys() ?? []),
+    ...(children?.calls.keys() ?? []),
+  ]);
+  const postponed = Array.from(places?.postponed.values() ?? [], ({ effect }) => effect);
+  for (const effect of [...(outside?.effects.values() ?? []), ...postponed])
+    if (effect.kind === "spawn") ids.delete(effect.spawn.id);
   return [...ids].slice(0, childrenMax);
 }
 
@@ -79,9 +85,9 @@ export function mayOwe(run: Run): boolean {
   const isUnreplayed = phase.is === "broken" && phase.isInReplay && hasWork;
   const isCleaningUp = run.ending.hasCleanedUp || run.code.main.branch.knowsOfEnd;
   // The code may call `p.defer` when it gets such a result.
-  const ended = [...run.durable.ended.values(), ...run.unstored.ended.values()];
+  const ended = [...(run.attempts?.ended.values() ?? []), ...run.unstored.ended.values()];
   const hasUnusedResult = ended.some((entry) => readAs(entry, "step")?.result && !isGiven(run, entry));
-  const mayHaveDeferred = run.ending.hasDeferred || isUnreplayed || hasUnusedResult;
+  const mayHaveDeferred = run.compensation?.hasDeferred || isUnreplayed || hasUnusedResult;
   return !origin.workflow.task && (mayHaveDeferred || isCleaningUp);
 }
 

@@ -17,6 +17,7 @@ import { amendEntry } from "../changes.js";
 import { nowNotes } from "../commit/notes.js";
 import type { Open, OpenLoop } from "../open.js";
 import type { Run } from "../run.js";
+import { ensureCompensation } from "./records.js";
 import type { Scope } from "../scope.js";
 import { epochOf } from "../rewind/epochs.js";
 import { isWork } from "../../../runs/rules/rewind/risks.js";
@@ -31,8 +32,9 @@ export function epochOfDefer(run: Run, scope: Scope): number {
   const { defersFrom = 0 } = run.data;
   const item = epoch < defersFrom && withAncestors(scope).find(({ parent }) => parent?.isMap);
   if (!item) return epoch;
-  run.ending.withEarlierWork ??= scopesWithWorkBefore(run, defersFrom);
-  return run.ending.withEarlierWork.has(item.path) ? epoch : defersFrom;
+  const compensation = ensureCompensation(run);
+  compensation.withEarlierWork ??= scopesWithWorkBefore(run, defersFrom);
+  return compensation.withEarlierWork.has(item.path) ? epoch : defersFrom;
 }
 
 /** The paths of the scopes that contain such work. The entry of a start has no epoch, so that of its turn counts. */
@@ -54,8 +56,12 @@ const countedMax = 100;
  * Notes the scope in which the code has called `p.defer`. If the code has just received a value, the compensation may
  * reverse that value, so a repair must know of that receive.
  */
-export function noteDefer({ ending: { deferScopes, deferredOn }, code: { given } }: Run, scope: Scope): void {
-  for (const one of withAncestors(scope).reverse()) if (deferScopes.size < countedMax) deferScopes.add(one);
+export function noteDefer(run: Run, scope: Scope): void {
+  const compensation = ensureCompensation(run);
+  const { scopes, deferredOn } = compensation;
+  const { given } = run.code;
+  compensation.hasDeferred = true;
+  for (const one of withAncestors(scope).reverse()) if (scopes.size < countedMax) scopes.add(one);
   const value = given && exchangeIn(given);
   if (value?.Op === caseOps.recv && deferredOn.size < countedMax) deferredOn.set(value.Select, String(value.Chan));
 }
@@ -64,10 +70,11 @@ export function noteDefer({ ending: { deferScopes, deferredOn }, code: { given }
  * Lets the compensations keep their names, however many operations corrected code has asked for before them.
  * @returns the counts for a new mark `undo`
  */
-export function settleCounts({ ending: { deferScopes, opCounts } }: Run): Notes["opCounts"] {
-  if (deferScopes.size === 0) return undefined;
-  for (const scope of deferScopes) scope.count = opCounts?.[scope.path] ?? scope.count;
-  return Object.fromEntries(Array.from(deferScopes, ({ path, count }) => [path, count]));
+export function settleCounts({ compensation, ending: { opCounts } }: Run): Notes["opCounts"] {
+  if (!compensation?.scopes.size) return undefined;
+  const { scopes } = compensation;
+  for (const scope of scopes) scope.count = opCounts?.[scope.path] ?? scope.count;
+  return Object.fromEntries(Array.from(scopes, ({ path, count }) => [path, count]));
 }
 
 /**
@@ -82,10 +89,9 @@ export function beginCompensationTurn(
   scope: Scope,
   waiting: readonly Open[],
 ): OpenLoop | undefined {
-  for (const open of waiting)
-    if (run.code.stopped.delete(open.op)) run.open.add(open, run.selects.registered.has(open.op));
+  for (const open of waiting) if (run.stopped?.delete(open.op)) run.open.add(open, run.selects.registered.has(open.op));
   const mark = run.journal.get(owedMark(turn)) as OwedMark | undefined;
-  run.ending.compensationTurn = {
+  ensureCompensation(run).turn = {
     number: turn,
     asked: waiting.map(({ op }) => op),
     counts: mark?.again && mark.counts,
@@ -98,11 +104,11 @@ export function beginCompensationTurn(
  * @returns the operations that the compensation waits for
  */
 export function postponeCompensation(run: Run, scope: Scope): readonly Open[] {
-  const { asked = [], counts = {} } = run.ending.compensationTurn ?? {};
+  const { asked = [], counts = {} } = run.compensation?.turn ?? {};
   const waiting = asked.flatMap((op) => run.open.get(op) ?? []);
   for (const open of waiting) {
     run.open.delete(open.op);
-    run.code.stopped.set(open.op, open);
+    (run.stopped ??= new Map()).set(open.op, open);
   }
   // The compensation may have asked for more operations after its failure, for example in a `catch`. Their numbers stay
   // taken.
@@ -117,7 +123,7 @@ export function postponeCompensation(run: Run, scope: Scope): readonly Open[] {
  */
 export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
   const { journal } = run;
-  const { compensationTurn } = run.ending;
+  const compensationTurn = run.compensation?.turn;
   const op = owedMark(compensationTurn?.number ?? 0);
   const asked = compensationTurn?.asked ?? [];
   const entries = asked.flatMap((one) => journal.get(one) ?? []);
@@ -139,7 +145,7 @@ export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError
 
 /** Records that the current turn waits for unawaited work, so that each replay waits there too. */
 export function noteWaitInTurn(run: Run): void {
-  const turn = run.ending.compensationTurn?.number ?? 0;
+  const turn = run.compensation?.turn?.number ?? 0;
   const mark = run.journal.get(marks.undo);
   if (mark === undefined || hasWaitedInTurn(run, turn)) return;
   amendEntry(run, { ...mark, waitedIn: [...(mark.waitedIn ?? []), turn] });

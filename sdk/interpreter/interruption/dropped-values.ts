@@ -10,7 +10,8 @@ import { resultOwner } from "../../../protocol/frozen/names.js";
 import { labelOf } from "../../../runs/format/operation.js";
 import { exchangeIn } from "../../../runs/rules/rewind/values.js";
 import type { Open } from "../open.js";
-import { isBuiltIn, type Run } from "../run.js";
+import { isBuiltIn } from "../origin.js";
+import type { Run } from "../run.js";
 import { branchOf, hasChangedVars, isFinishedWork, isOwnValue, noteDrop } from "./unused-values.js";
 
 /** Only so many of the last entries of the journal are searched for receives. */
@@ -49,8 +50,8 @@ export function noteIfDropped(run: Run, op: string, waits: readonly Open[]): voi
   const value = receive && exchangeIn(receive);
   if (run.isReplay || isBuiltIn(run.origin.workflow) || !receive || value?.Op !== caseOps.recv) return;
   const chan = String(value.Chan);
-  if (!isOwnValue(run, value) || resultOwner(chan) || run.code.heldValues.has(op)) return;
-  const isUnread = run.durable.unfinished.some(({ Select }) => Select === op);
+  if (!isOwnValue(run, value) || resultOwner(chan) || run.unused?.held.has(op)) return;
+  const isUnread = run.unused?.unfinished.some(({ Select }) => Select === op);
   if (isUnread || waits.length === 0 || hasChangedVars(run, receive)) return;
   if (!waits.some((open) => isSignOfUse(open, chan))) noteDrop(run, value);
 }

@@ -21,7 +21,11 @@ import { exchangeIn } from "../../../runs/rules/rewind/values.js";
 import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
 import { amendEntry, noteDecision } from "../changes.js";
 import type { Open } from "../open.js";
-import { isBuiltIn, mayHaveBegunEarlier, type HeldValue, type Run } from "../run.js";
+import { isBuiltIn } from "../origin.js";
+import { mayHaveBegunEarlier, type Run } from "../run.js";
+import { ensureUnused, type HeldValue } from "./records.js";
+import { ensureWithdrawn } from "../commit/unstored.js";
+import { ensureTakeover } from "../replay/takeover.js";
 import { storedVars } from "../vars/changes.js";
 
 /** A receive that is more than this many operations back in its branch counts as dealt with. */
@@ -43,7 +47,7 @@ export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch
     const receive = isWorkOn(open) ? receiveBefore(run, open.op, holds) : undefined;
     // A branch that is stopped in the turn of its receive has caused that itself.
     if (receive === undefined || receive.op === run.code.given?.op) continue;
-    noteUse(run, open, receive, hasWorkAfter(run, receive, run.code.heldValues.get(receive.op)?.waits ?? []));
+    noteUse(run, open, receive, hasWorkAfter(run, receive, run.unused?.held.get(receive.op)?.waits ?? []));
   }
 }
 
@@ -56,7 +60,7 @@ export function noteLateValue(run: Run, asked: Open): void {
   const receive = receiveBefore(run, asked.op, () => true);
   const given = run.code.given?.op;
   if (receive === undefined || given === undefined) return;
-  const isLate = given === receive.op || run.code.heldValues.get(receive.op)?.waits.includes(given) === true;
+  const isLate = given === receive.op || run.unused?.held.get(receive.op)?.waits.includes(given) === true;
   if (!isLate) return;
   noteVarChanges(run);
   noteUse(run, asked, receive, hasWorkAfter(run, receive, []));
@@ -68,9 +72,9 @@ export function noteLateValue(run: Run, asked: Open): void {
  */
 function noteUse(run: Run, open: Open, receive: JournalEntry, hasWorked: boolean): void {
   if (hasWorked && isTimer(open)) return;
-  const held = run.code.heldValues.get(receive.op) ?? { use: "none", waits: [] };
+  const held = run.unused?.held.get(receive.op) ?? { use: "none", waits: [] };
   const use = furthest(held.use, hasWorked ? "begun" : useBy(run, open, receive));
-  run.code.heldValues.set(receive.op, { use, waits: [...held.waits, open.op], branch: open.branch });
+  ensureUnused(run).held.set(receive.op, { use, waits: [...held.waits, open.op], branch: open.branch });
 }
 
 /**
@@ -105,9 +109,9 @@ function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
     return open.cases.some(({ Op }) => Op === caseOps.send || Op === caseOps.take) ? "none" : "begun";
   // A step is unused only if no attempt can have begun. `isAnnounced` means that the service was told that an
   // at-most-once step may have begun. `ended` and `retries` have the steps with an earlier attempt.
-  if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.durable.ended.has(open.op))
+  if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.attempts?.ended.has(open.op))
     return "tried";
-  return run.durable.retries.has(open.op) || mayHaveBegunEarlier(run, open) ? "tried" : "none";
+  return run.attempts?.retries.has(open.op) || mayHaveBegunEarlier(run, open) ? "tried" : "none";
 }
 
 /** Whether the service has completed the send of this select, although the code has not got that result yet. */
@@ -123,16 +127,18 @@ function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["us
 /** Notes whether the last turn has changed the variables. Call it before the code gets the next entry. */
 export function watchVars(run: Run, entry: JournalEntry): void {
   const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.workflow);
+  if (!isWatched && run.unused === undefined) return;
   const text = noteVarChanges(run);
-  run.code.varChanges.before = isWatched ? (text ?? textOfVars(run)) : undefined;
+  ensureUnused(run).varsBefore = isWatched ? (text ?? textOfVars(run)) : undefined;
 }
 
 /** @returns the variables as text, if the current turn is watched */
 function noteVarChanges(run: Run): string | undefined {
-  const { given, varChanges } = run.code;
-  if (varChanges.before === undefined) return undefined;
+  const { unused } = run;
+  const { given } = run.code;
+  if (unused?.varsBefore === undefined) return undefined;
   const text = textOfVars(run);
-  if (given && varChanges.before !== text) varChanges.selects.add(given.op);
+  if (given && unused.varsBefore !== text) unused.changedVars.add(given.op);
   return text;
 }
 
@@ -149,7 +155,7 @@ function textOfVars({ vars }: Run): string {
 export function hasChangedVars(run: Run, receive: JournalEntry): boolean {
   const { journal } = run;
   const since = journal.entries.slice(journal.entries.lastIndexOf(receive));
-  return since.some(({ op }) => run.code.varChanges.selects.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
+  return since.some(({ op }) => run.unused?.changedVars.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
 }
 
 /** The last receive before `op`, in its branch or in one around it. */
@@ -212,11 +218,11 @@ export function isFinishedWork(entry: JournalEntry): boolean {
  * @param ended the prefix of the operations of a scope that ends now
  */
 export function settleHeldValues(run: Run, ended?: string): void {
-  for (const [op, held] of run.code.heldValues) {
+  for (const [op, held] of run.unused?.held ?? []) {
     const { use, waits, isTimedOut } = held;
     const isOver = ended !== undefined && op.startsWith(ended);
     if (!isOver && waits.some((one) => run.open.has(one))) continue;
-    run.code.heldValues.delete(op);
+    run.unused?.held.delete(op);
     const receive = run.journal.get(op);
     const value = receive && exchangeIn(receive);
     const branch = branchOf(op);
@@ -268,8 +274,8 @@ export function settleUnread(run: Run, op: string, returns: boolean): void {
  * its code may continue with the value in a variable. The value then cannot return, and shows as unread.
  */
 export function noteTimedOutValue(run: Run, op: string): void {
-  const held = run.code.heldValues.get(op);
-  if (held) run.code.heldValues.set(op, { ...held, isTimedOut: true });
+  const held = run.unused?.held.get(op);
+  if (held) ensureUnused(run).held.set(op, { ...held, isTimedOut: true });
   else settleUnread(run, op, false);
 }
 
@@ -279,34 +285,33 @@ export function noteTimedOutValue(run: Run, op: string): void {
  */
 function returnUnlessSent(run: Run, receive: JournalEntry, value: ResultOut, waits: readonly string[]): void {
   for (const op of waits) {
-    const open = run.open.get(op) ?? run.code.stopped.get(op);
+    const open = run.open.get(op) ?? run.stopped?.get(op);
     const sends = open?.kind === "select" && open.cases.some(({ Op }) => Op === caseOps.send);
-    if (sends) run.unstored.interrupted.add(op);
+    if (sends) ensureWithdrawn(run.unstored).interrupted.add(op);
   }
   returnValue(run, receive, value);
 }
 
 function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {
   amendEntry(run, { ...receive, returned: true });
-  run.durable.takeover.returnValue(value);
+  ensureTakeover(run).returnValue(value);
 }
 
 function keepUnfinished(run: Run, value: ResultOut): void {
   const isShared = isSharedCase(run.origin.id, value);
-  const isKnown = run.durable.unfinished.some(({ Select }) => Select === value.Select);
+  const unused = ensureUnused(run);
+  const isKnown = unused.unfinished.some(({ Select }) => Select === value.Select);
   // The end of the run lists the value of a shared channel.
   if (!isKnown && !isShared) noteDrop(run, value);
   if (isKnown || !(isShared || isInboxOf(run.origin.id, String(value.Chan)))) return;
   const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
-  run.durable.unfinished = [...run.durable.unfinished, isSmall ? value : { ...value, Data: null }].slice(
-    -unfinishedMax,
-  );
+  unused.unfinished = [...unused.unfinished, isSmall ? value : { ...value, Data: null }].slice(-unfinishedMax);
   noteDecision(run);
 }
 
 /** The next commit reports this value, which the code may not have used, for the finding `unread`. */
 export function noteDrop(run: Run, value: ResultOut): void {
-  if (!run.isReplay) run.unstored.dropped.set(value.Select, value);
+  if (!run.isReplay) (run.unstored.dropped ??= new Map()).set(value.Select, value);
 }
 
 /**

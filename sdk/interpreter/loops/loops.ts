@@ -33,7 +33,10 @@ import { endMessages } from "../steps/messages.js";
 import type { Named, OpenLoop } from "../open.js";
 import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "../operations.js";
 import { countInCommit } from "../commit/parts.js";
-import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "../run.js";
+import { isBuiltIn } from "../origin.js";
+import { isCancelled, type Run } from "../run.js";
+import { isDroppedByFailure } from "../commit/unstored.js";
+import { ensureLoops } from "./records.js";
 import { newScope, type Scope } from "../scope.js";
 import { seenVarsOf } from "../vars/seen.js";
 import { forgetOlderWays } from "../replay/since.js";
@@ -49,7 +52,7 @@ const sparedMax = 1000;
 /** What a replay has to wait for at a loop: its recorded end, or a cancellation that came before its iteration. */
 export function waitOfLoop(run: Run, loop: Named): OpenLoop | undefined {
   if (run.journal.get(loop.op) !== undefined) return { kind: "loop", ...loop };
-  const untilCancelled = run.durable.loops.get(loop.op)?.cancelled;
+  const untilCancelled = run.loops?.frames.get(loop.op)?.cancelled;
   return untilCancelled && !loop.branch.cancellation.reason ? { kind: "loop", ...loop, untilCancelled } : undefined;
 }
 
@@ -58,9 +61,9 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
   const { value: carry, ...notes } = stored;
   const vars = varsOfIteration(run, op);
   const cancelled = branch.cancellation.reason && (branch.cancellation.isUntold(branch) ? "untold" : true);
-  const before: Partial<LoopFrame> = run.durable.loops.get(op) ?? nowNotes(run);
+  const before: Partial<LoopFrame> = run.loops?.frames.get(op) ?? nowNotes(run);
   const { t, spared, received, lostValues, childTypes, promises, handedOver, messages, isGuarded } = before;
-  run.durable.loops.set(op, {
+  ensureLoops(run).frames.set(op, {
     n,
     carry,
     ...notes,
@@ -77,7 +80,7 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
  */
 export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: LoopFrame; iteration: Scope } {
   const time = enterIteration(run, scope, op);
-  const frame = run.durable.loops.get(op) as LoopFrame;
+  const frame = run.loops?.frames.get(op) as LoopFrame;
   scope.loop = op;
   const iteration = newScope(`${op}@${frame.n}`, scope.branch, scope);
   iteration.begun = { resultCount: run.code.resultCount, epoch: epochIn(frame), time };
@@ -86,12 +89,13 @@ export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: 
 
 /** Calls the body of a loop. Up to its first `await`, the clock of every `p` shows the time of the iteration. */
 export function callBody<T>(run: Run, iteration: Scope, body: () => T): T {
-  const outer = run.code.entering;
-  run.code.entering = iteration;
+  const loops = ensureLoops(run);
+  const outer = loops.entering;
+  loops.entering = iteration;
   try {
     return body();
   } finally {
-    run.code.entering = outer;
+    loops.entering = outer;
   }
 }
 
@@ -101,11 +105,11 @@ export function callBody<T>(run: Run, iteration: Scope, body: () => T): T {
  */
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
-  const frame = run.durable.loops.get(loop);
-  const messages = endMessages(run, iteration);
+  const frame = run.loops?.frames.get(loop);
+  const messages = endMessages(ensureLoops(run), iteration);
   const { dropped, spared, values, traces } = dropIteration(run, iteration, { next, frame });
   const received = frame && values && { received: undefined, ...withValues(frame, values) };
-  if (frame) run.durable.loops.set(loop, Object.assign({}, frame, { spared, ...traces, ...messages }, received));
+  if (frame) ensureLoops(run).frames.set(loop, Object.assign({}, frame, { spared, ...traces, ...messages }, received));
   forgetAborted(run, iteration);
   forgetOlderWays(run, loop);
   notePast(run, dropped);
@@ -113,13 +117,15 @@ export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
 }
 
 function forgetMaps(run: Run, { path }: Scope): void {
-  const { maps } = run.notes;
-  for (const op of maps.keys()) if (op.startsWith(`${path}.`)) maps.delete(op);
+  forgetInside(run.maps?.noted, `${path}.`);
 }
 
 function forgetAborted(run: Run, { path }: Scope): void {
-  const { aborted } = run.durable;
-  for (const op of aborted.keys()) if (op.startsWith(`${path}.`)) aborted.delete(op);
+  forgetInside(run.attempts?.aborted, `${path}.`);
+}
+
+function forgetInside(byOp: Map<string, unknown> | Set<string> | undefined, prefix: string): void {
+  if (byOp) for (const op of byOp.keys()) if (op.startsWith(prefix)) byOp.delete(op);
 }
 
 interface DroppedIteration {
@@ -148,12 +154,11 @@ function dropIteration(
   releaseEffects(run, (op) => op.startsWith(inside));
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
-  const inner = [...run.durable.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
-  const { code, durable } = run;
-  const ofCode = [code.madeInLoops, code.stopped, code.varChanges.selects, code.loopVars.before, code.loopVars.seen];
-  for (const map of [...ofCode, durable.loops, durable.ended])
-    for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
-  for (const [id, { op }] of code.calls) if (op.startsWith(inside)) code.calls.delete(id);
+  const { frames, made, vars } = ensureLoops(run);
+  const inner = [...frames].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
+  const ofOthers = [run.stopped, run.unused?.changedVars, run.attempts?.ended];
+  for (const byOp of [frames, made, vars.before, vars.seen, ...ofOthers]) forgetInside(byOp, inside);
+  for (const [id, { op }] of run.children?.calls ?? []) if (op.startsWith(inside)) run.children?.calls.delete(id);
   moveFirstTurns(run, inside);
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };
@@ -171,8 +176,9 @@ function dropIteration(
  * track of.
  */
 function* madeIn(run: Run, prefix: string): Iterable<string> {
-  for (const [op, id] of run.code.madeInLoops) if (op.startsWith(prefix)) yield id;
-  for (const [op, { spared }] of run.durable.loops) if (spared && op.startsWith(prefix)) yield* spared;
+  const { frames, made } = ensureLoops(run);
+  for (const [op, id] of made) if (op.startsWith(prefix)) yield id;
+  for (const [op, { spared }] of frames) if (spared && op.startsWith(prefix)) yield* spared;
   for (const { op, spared } of run.journal.entries) if (spared && op.startsWith(prefix)) yield* spared;
 }
 
@@ -201,14 +207,14 @@ type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonl
 /** Ends a loop. One entry with its outcome replaces all its records. */
 export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, end: LoopEnd): void {
   const vars = varsOfEnd(run, op);
-  endMessages(run, iteration);
+  endMessages(ensureLoops(run), iteration);
   // A failed iteration keeps its entries, and they must tell which of its values have returned.
   if ("error" in end) noteStoppedBranches(run, iteration);
   if ("error" in end && branch.cancellation.reason) endFirstTurn(run, op);
   // A cancelled child keeps its iteration, because a retry of its caller lets it continue.
-  const mayContinue = !isCancelled(run) || run.ending.compensationTurn !== undefined || run.data.parent !== undefined;
+  const mayContinue = !isCancelled(run) || run.compensation?.turn !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
-  const frame = run.durable.loops.get(op);
+  const frame = run.loops?.frames.get(op);
   const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration), ...vars };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   // A retry of a failed loop begins with the same carry.
@@ -224,7 +230,7 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   // A retry returns into the failed iteration, so that needs its old branches and aborted steps.
   if (!last) forgetOlderWays(run, op);
   if (!last) forgetAborted(run, iteration);
-  run.durable.loops.delete(op);
+  run.loops?.frames.delete(op);
   leaveLoop(iteration.parent as Scope);
   if (!last) Object.assign(entry, values && withValues(frame ?? {}, values), traces);
   if (spared && iteration.parent?.inLoop) Object.assign(entry, { spared });
@@ -241,12 +247,14 @@ export function leaveLoop(scope: Scope): void {
 }
 
 function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readonly string[]): FailedIteration {
-  const frame = run.durable.loops.get(loop) as LoopFrame;
+  const frame = run.loops?.frames.get(loop) as LoopFrame;
   const inside = `${path}.`;
   const causes = thrown.length > 0 && { causes: thrown };
-  const { effects } = run.unstored;
-  const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));
-  const loops = Object.fromEntries([...run.durable.loops].filter(([op]) => op.startsWith(inside)));
+  const effects = run.unstored.outside?.effects;
+  const journal = run.journal.entries.filter(
+    ({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects?.get(op)),
+  );
+  const loops = Object.fromEntries([...ensureLoops(run).frames].filter(([op]) => op.startsWith(inside)));
   if (!journal.some(shelvedIn) && JSON.stringify(journal).length <= lastMax)
     return { frame, journal, loops, ...callsOf(run, inside), ...causes };
   const { returned, lost } = valuesIn({ id: run.origin.id, seed: run.data.seed }, journal, Object.values(loops));

@@ -4,12 +4,13 @@
  * A retry removes the failures of items that had ended, so these items take places in the window again. An item that the
  * journal knows therefore begins even if the window is full. Its steps then wait until the window has room for it.
  */
-import type { OpenMap, Run } from "../run.js";
+import type { OpenMap, Maps } from "./records.js";
+import type { Run } from "../run.js";
 
 /** The open map and the number of the item that contain this operation, if that item has not begun. */
-function comingItemOf({ code }: Run, op: string): { readonly map: OpenMap; readonly item: number } | undefined {
-  for (const { index } of code.maps.size > 0 ? op.matchAll(/\./g) : []) {
-    const map = code.maps.get(op.slice(0, index));
+function comingItemOf({ maps }: Run, op: string): { readonly map: OpenMap; readonly item: number } | undefined {
+  for (const { index } of maps?.open.size ? op.matchAll(/\./g) : []) {
+    const map = maps?.open.get(op.slice(0, index));
     const item = Number.parseInt(op.slice(index + 1));
     if (map && item > map.scope.count) return { map, item };
   }
@@ -30,8 +31,8 @@ export function mapToWiden(run: Run, op: string): OpenMap | undefined {
 }
 
 /** Tells whether a step waits for room in the window of its map. Undefined if no step does. */
-export function waitsForWindow({ code }: Run): ((op: string) => boolean) | undefined {
-  const full = [...code.maps.values()].filter((map) => map.begun !== undefined && map.running.size > map.concurrency);
+export function waitsForWindow({ open }: Maps): ((op: string) => boolean) | undefined {
+  const full = [...open.values()].filter((map) => map.begun !== undefined && map.running.size > map.concurrency);
   if (full.length === 0) return undefined;
   const waiting = new Set(full.flatMap(({ running, concurrency }) => [...running].slice(concurrency)));
   return (op) => [...op.matchAll(/\./g)].some(({ index }) => waiting.has(op.slice(0, index)));

@@ -8,7 +8,8 @@ import { appendEntry } from "../replay/append.js";
 import type { Named } from "../open.js";
 import { nowNotes } from "../commit/notes.js";
 import { nameOperation } from "../operations.js";
-import type { OpenMap, Run } from "../run.js";
+import { ensureMaps, type OpenMap } from "./records.js";
+import type { Run } from "../run.js";
 import { newScope, type Scope } from "../scope.js";
 
 /**
@@ -31,15 +32,14 @@ export function beginMap(
     running: new Set(),
     counts: { total: given.total, completed: 0, failed: 0, running: 0 },
   };
-  run.code.maps.set(scope.path, map);
+  const { open, noted } = ensureMaps(run);
+  open.set(scope.path, map);
   // The flag makes the calls of the items end with the map. Spawned runs do not end with it.
   scope.isMap = true;
-  if (!isInMap(scope.parent)) run.notes.maps.set(scope.path, map);
-  if (run.notes.maps.size > notedMax) {
-    const smallest = [...run.notes.maps.values()].reduce((one, other) =>
-      other.counts.total < one.counts.total ? other : one,
-    );
-    run.notes.maps.delete(smallest.scope.path);
+  if (!isInMap(scope.parent)) noted.set(scope.path, map);
+  if (noted.size > notedMax) {
+    const smallest = [...noted.values()].reduce((one, other) => (other.counts.total < one.counts.total ? other : one));
+    noted.delete(smallest.scope.path);
   }
   return map;
 }
@@ -65,7 +65,7 @@ export function completeItem(run: Run, map: OpenMap, wanted: number): void {
 }
 
 export function endMap(run: Run, { scope, counts }: OpenMap): void {
-  run.code.maps.delete(scope.path);
+  run.maps?.open.delete(scope.path);
   counts.running = 0;
   counts.endedAt ??= (run.isReplay ? run.data.maps?.[scope.path]?.endedAt : undefined) ?? run.worker.clockMs;
 }

@@ -82,7 +82,7 @@ function storedCases({ origin }: Run, op: string) {
  */
 function openHeirs(run: Run, op: string, cases: readonly CaseBody[]): number[] | undefined {
   const old = storedCases(run, op);
-  const heirs = old.map(({ At }, at) => heirOf(old, at, cases, { sinceMs: run.notes.openedAt.get(op), dueMs: At }));
+  const heirs = old.map(({ At }, at) => heirOf(old, at, cases, { sinceMs: run.notes.openedAt?.get(op), dueMs: At }));
   const isWhole = heirs.every((heir) => heir !== undefined) && new Set(heirs).size === heirs.length;
   return isWhole && old.length > 0 && cases.length > old.length ? heirs : undefined;
 }

@@ -5,7 +5,8 @@ import type { JournalEntry } from "../../../runs/format/run.js";
 import { noteDecision } from "../changes.js";
 import type { Journal } from "./journal.js";
 import { countInCommit, makeRoom } from "../commit/parts.js";
-import type { Effect, Run } from "../run.js";
+import { ensureOutside, type Effect } from "../commit/unstored.js";
+import type { Run } from "../run.js";
 
 /** Where an entry comes from. That decides whether a step may begin before the entry is stored. */
 export type EntrySource =
@@ -41,7 +42,7 @@ export function appendEntry(run: Run, entry: JournalEntry, source: EntrySource, 
     case "derived":
       return;
     default: {
-      run.unstored.effects.set(entry.op, source);
+      ensureOutside(run.unstored).effects.set(entry.op, source);
       // A message to an object creates two states, and its select repeats the input. So it counts twice.
       const isMessage = source.kind === "spawn" && source.spawn.to;
       return countInCommit(run, isMessage ? [entry, source, source] : [entry, source], true);

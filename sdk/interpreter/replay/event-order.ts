@@ -61,7 +61,7 @@ export function postponesTimer(run: Run, result: ResultOut): boolean {
   if (select === undefined || run.open.awake.size > 0) return false;
   const At = dueAtOf(run, result);
   const early = run.unstored.results.filter((one) => (sentAtOf(one) ?? Infinity) <= At).map(({ Chan }) => Chan);
-  const receivesAgain = [...run.open.newWaits].some(({ cases }) =>
+  const receivesAgain = [...(run.open.selects?.newWaits ?? [])].some(({ cases }) =>
     cases.some(({ Op, Chan }) => Op === caseOps.recv && early.includes(Chan)),
   );
   // No later event may overtake the timer.
@@ -95,7 +95,7 @@ export function interruptForCase(run: Run, select: OpenSelect): boolean {
 
 /** Whether a step may have begun after an overdue timer has won. Then the timer must win again. */
 function mayHaveChosenOtherCase(run: Run): boolean {
-  return hasQuirk(run, "overdueTimers") && run.code.mayHaveBegun.steps.size > 0;
+  return hasQuirk(run, "overdueTimers") && (run.mayHaveBegun?.steps.size ?? 0) > 0;
 }
 
 /**

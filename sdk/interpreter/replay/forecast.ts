@@ -22,6 +22,8 @@ interface Repeated {
 
 /** A loop whose last two iterations have more entries than this is not recognised. */
 const entriesMax = 32;
+/** A guess needs two rounds of a wait and a step. */
+export const repeatedEntriesMin = 4;
 const distanceMax = 4;
 const numbers = /\d+/g;
 

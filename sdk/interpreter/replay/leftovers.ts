@@ -14,7 +14,8 @@ import { exchangeIn, inOrder } from "../../../runs/rules/rewind/values.js";
 import { hasCompensated, mayContinue } from "../commit/commit.js";
 import { dataOf } from "../commit/data.js";
 import { isInComingItem } from "../loops/map-window.js";
-import { outcomeOf, type Origin, type Run } from "../run.js";
+import { outcomeOf, type Run } from "../run.js";
+import type { Origin } from "../origin.js";
 import { hasFixedNames, type Scope } from "../scope.js";
 
 /** The part of an origin that tells what a run has done. */
@@ -39,7 +40,7 @@ export function skipMisfit(run: Run, scope: Scope, op: string): boolean {
 export function leftoversIn(run: Run): Map<string, string> {
   const { probe, origin } = run;
   // A checkpoint leaves the results of finished iterations in the state.
-  const isLeft = (op: string) => !probe?.asked.has(op) && !run.journal.isPast(op, run.durable.loops);
+  const isLeft = (op: string) => !probe?.asked.has(op) && !run.journal.isPast(op, run.loops?.frames);
   const recorded = recordedIn(origin);
   const left = [...recorded].filter(([op]) => probe?.unasked.has(op) || (isLeft(op) && !isInComingItem(run, op)));
   const expected = [...(probe?.unasked ?? [])].filter((op) => !recorded.has(op));

@@ -32,9 +32,8 @@ export function* arrivedEntries(run: Run, ends: Iterable<ArrivedEnd>): Iterable<
 
 /** Whether the run keeps nothing that could reach the code between two results. */
 function isPlain(run: Run): boolean {
-  const { ended, takeover, addsCases } = run.durable;
-  const keepsResults = ended.size > 0 || takeover.received.length > 0 || run.code.heldValues.size > 0;
-  return run.phase.is === "running" && !keepsResults && !addsCases && moveOf(run) === undefined;
+  const keepsResults = run.attempts?.ended.size || run.takeover?.received.length || run.unused?.held.size;
+  return run.phase.is === "running" && !keepsResults && !run.durable.addsCases && moveOf(run) === undefined;
 }
 
 function* untimedEntries(run: Run, ends: Iterable<ArrivedEnd>): Iterable<JournalEntry | undefined> {

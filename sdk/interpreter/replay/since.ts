@@ -7,7 +7,9 @@
  */
 import type { RunningData } from "../../../runs/format/run.js";
 import { isOlder } from "../../../protocol/serves.js";
-import type { Move, OlderWay, Run } from "../run.js";
+import type { Move } from "../origin.js";
+import type { OlderWay } from "../rewind/probe.js";
+import type { Run } from "../run.js";
 import { lastOp, type Scope } from "../scope.js";
 
 export function takesNewWay(run: Run, scope: Scope, version: string): boolean {

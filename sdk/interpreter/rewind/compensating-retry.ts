@@ -14,7 +14,8 @@ import { marks } from "../../../runs/format/run.js";
 import { interruptionError } from "../../../runs/format/start.js";
 import { readError } from "../../values/errors.js";
 import type { Branch } from "../interruption/cancellation.js";
-import { interruptionOf, isSpent, type Effect, type Run } from "../run.js";
+import { interruptionOf, isSpent, type Run } from "../run.js";
+import type { Effect } from "../commit/unstored.js";
 
 /** Whether the run only compensates, and this branch does not know yet of the interruption in its journal. */
 export function isTooLate(run: Run, branch: Branch): boolean {

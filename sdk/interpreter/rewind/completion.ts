@@ -24,7 +24,8 @@ import {
 } from "../../../runs/format/run.js";
 import { SlctError } from "../../values/errors.js";
 import { callsOf } from "../operations.js";
-import { brokenBy, type Origin, type Run } from "../run.js";
+import { brokenBy, type Run } from "../run.js";
+import type { Origin } from "../origin.js";
 import { hasNewKeys } from "../replay/since.js";
 
 /**
@@ -97,9 +98,9 @@ export function wantedChildren(run: Run): Child[] {
   const labels = new Set(kept.map(({ is }) => is));
   // The code may cancel a child on purpose, and then wait for its end.
   const isCalled = (id: string) =>
-    (calls.has(id) || run.code.calls.has(id)) && !labels.has(labelOf({ kind: "close", chan: cancelChannel(id) }));
+    (calls.has(id) || run.children?.calls.has(id)) && !labels.has(labelOf({ kind: "close", chan: cancelChannel(id) }));
   const isWanted = (id: string) =>
-    !(id in (data.gaps?.children ?? {})) && (run.code.ownedChildren.has(id) || isCalled(id));
+    !(id in (data.gaps?.children ?? {})) && (run.children?.owned.has(id) || isCalled(id));
   const awaited = awaitedIn(kept, run.probe?.asked);
   // The probe tells the IDs of the children, because not every stored entry has one.
   const starts = kept.flatMap((entry) => {
@@ -124,7 +125,7 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   const awaited = awaitedIn(kept, asked);
   // A call that has ended with its caller is made again, unless a recorded select has its ID.
   const isLost = (id: string | undefined) =>
-    id !== undefined && !(decided[id] ?? gaps.children[id] ?? !run.code.ownedChildren.has(id)) && !awaited.has(id);
+    id !== undefined && !(decided[id] ?? gaps.children[id] ?? !run.children?.owned.has(id)) && !awaited.has(id);
   // A retry that only compensates must not repeat a call from before the interruption.
   const interruptedAt = data.retried?.isOwed ? kept.findIndex(({ op }) => op === cancelSelect) : -1;
   const loops = Object.entries(data.loops ?? {});

@@ -9,25 +9,26 @@ import { present } from "../../../protocol/frozen/present.js";
 import { exhaustedReason } from "../../../runs/format/pauses.js";
 import { retrySelect } from "../../../runs/format/run.js";
 import type { Run } from "../run.js";
+import { ensureAttempts } from "./records.js";
 
 /**
  * The reason for the pause. Undefined if no step is exhausted.
  * @param isEncoded a codec hides the names and errors of the steps from the nodes
  */
 export function reasonToPause(run: Run, isEncoded: boolean): string | undefined {
-  const [step] = run.open.exhausted;
-  return step && exhaustedReason(step.op, isEncoded ? undefined : run.durable.retries.get(step.op));
+  const [step] = run.open.exhaustedSteps ?? [];
+  return step && exhaustedReason(step.op, isEncoded ? undefined : run.attempts?.retries.get(step.op));
 }
 
 /** Gives the exhausted steps the timers of their next attempts. */
 export function beginRounds(run: Run): void {
-  for (const step of run.open.exhausted) {
+  for (const step of run.open.exhaustedSteps ?? []) {
     step.isExhausted = false;
     run.open.setState(step, "sleeping");
-    const retry = run.durable.retries.get(step.op);
+    const retry = run.attempts?.retries.get(step.op);
     invariant(retry !== undefined, "an exhausted step has the record of its attempts");
-    run.durable.retries.set(step.op, present({ ...retry, isExhausted: undefined }));
+    ensureAttempts(run).retries.set(step.op, present({ ...retry, isExhausted: undefined }));
     const timer = { time: { After: 0 }, turn: run.commits.turns, dueAt: run.worker.clockMs };
-    run.selects.timers.set(retrySelect(step.op, retry.attempts), timer);
+    ensureAttempts(run).timers.set(retrySelect(step.op, retry.attempts), timer);
   }
 }

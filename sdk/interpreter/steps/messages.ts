@@ -11,7 +11,9 @@ import { inboxChannel, isInboxOf, scheduleName } from "../../../protocol/names.j
 import type { CaseBody } from "../../../protocol/http/requests.js";
 import { readAs } from "../../../runs/format/format.js";
 import { storedSignalOf, type JournalEntry, type LoopFrame } from "../../../runs/format/run.js";
-import { isBuiltIn, type Run } from "../run.js";
+import { isBuiltIn } from "../origin.js";
+import type { Run } from "../run.js";
+import { ensureLoops, type Loops } from "../loops/records.js";
 import type { Scope } from "../scope.js";
 
 /**
@@ -27,8 +29,8 @@ export function expectMessages(run: Run, scope: Scope, cases: readonly CaseBody[
   if (!cases.some(({ Op, Chan }) => Op === caseOps.recv && isInbox(String(Chan)))) return;
   const iteration = iterationOf(scope);
   const frame = frameOf(run, iteration);
-  if (frame === undefined || frame.messages !== undefined || run.code.messages.has(iteration)) return;
-  run.durable.loops.set(iteration.replace(/@\d+$/, ""), {
+  if (frame === undefined || frame.messages !== undefined || run.loops?.messages.has(iteration)) return;
+  ensureLoops(run).frames.set(iteration.replace(/@\d+$/, ""), {
     ...frame,
     messages: "",
     ...(!workflow.hasNoSteps && { isGuarded: true }),
@@ -40,14 +42,14 @@ export function noteMessage(run: Run, scope: Scope, chan: unknown, entry: Journa
   if (!scope.inLoop || !isInboxOf(run.origin.id, String(chan))) return;
   const { t, id = t } = storedSignalOf(readAs(entry, "wait")?.data);
   const iteration = iterationOf(scope);
-  if (frameOf(run, iteration)?.messages === undefined) return void run.code.messages.set(iteration, []);
+  if (frameOf(run, iteration)?.messages === undefined) return void ensureLoops(run).messages.set(iteration, []);
   if (id === undefined) return;
   for (let around: Scope | undefined = scope; around?.path.startsWith(iteration); around = around.parent) {
     // A retry may begin the items of a map at other moments.
     if (around.isMap) continue;
-    const earlier = run.code.messages.get(around.path) ?? [];
+    const earlier = run.loops?.messages.get(around.path) ?? [];
     earlier.push({ count: around.count, digest: longFingerprint(`${earlier.at(-1)?.digest} ${id}`) });
-    run.code.messages.set(around.path, earlier);
+    ensureLoops(run).messages.set(around.path, earlier);
   }
 }
 
@@ -56,22 +58,22 @@ export function messagesBefore(run: Run, op: string): string | undefined {
   if (!op.includes("@")) return undefined;
   const digests = [...op.matchAll(/\.(\d+)/g)].flatMap(({ index, 1: number }) => {
     const path = op.slice(0, index);
-    const last = run.code.messages.get(path)?.findLast(({ count }) => count < Number(number));
+    const last = run.loops?.messages.get(path)?.findLast(({ count }) => count < Number(number));
     return [frameOf(run, path)?.messages, last?.digest].filter(Boolean);
   });
   return digests.length > 0 ? longFingerprint(digests.join()) : undefined;
 }
 
 /** Whether the keys of an object depend on its message in this iteration. Its own loop is its first one. */
-export function followsMessages({ durable }: Run): boolean {
-  const [frame] = durable.loops.values();
+export function followsMessages({ loops }: Run): boolean {
+  const [frame] = loops?.frames.values() ?? [];
   return frame?.messages !== undefined;
 }
 
 /** Forgets the signals of an iteration. @returns what the frame of the next one keeps of them */
-export function endMessages({ code }: Run, { path }: Scope): Pick<LoopFrame, "messages"> | undefined {
-  const messages = code.messages.get(path)?.at(-1)?.digest;
-  for (const known of code.messages.keys()) if (`${known}.`.startsWith(`${path}.`)) code.messages.delete(known);
+export function endMessages(loops: Loops, { path }: Scope): Pick<LoopFrame, "messages"> | undefined {
+  const messages = loops.messages.get(path)?.at(-1)?.digest;
+  for (const known of loops.messages.keys()) if (`${known}.`.startsWith(`${path}.`)) loops.messages.delete(known);
   return messages === undefined ? undefined : { messages };
 }
 
@@ -81,5 +83,5 @@ function iterationOf({ path }: Scope): string {
 
 function frameOf(run: Run, path: string): LoopFrame | undefined {
   const [, loop] = /^(.*)@\d+$/.exec(path) ?? [];
-  return loop === undefined ? undefined : run.durable.loops.get(loop);
+  return loop === undefined ? undefined : run.loops?.frames.get(loop);
 }

@@ -16,7 +16,9 @@ import type { CaseBody, PatchBody, SelectBody } from "../../../protocol/http/req
 import { placeName, readRetakeSelect, type JournalEntry, type RunningData } from "../../../runs/format/run.js";
 import { noteFreedPlace } from "../changes.js";
 import type { Open } from "../open.js";
-import type { HeldPlace, Run } from "../run.js";
+import { ensurePlaces, type HeldPlace, type Places } from "./records.js";
+import type { Run } from "../run.js";
+import { ensureWithdrawn } from "../commit/unstored.js";
 
 type Takes = NonNullable<RunningData["takes"]>;
 
@@ -41,20 +43,20 @@ export function notePlace(run: Run, open: Open, entry: JournalEntry): void {
   const take = open.kind === "select" ? open.cases[readAs(entry, "wait")?.case ?? -1] : undefined;
   if (take === undefined || !isTake(take)) return;
   const known = isReplay ? stored.data.takes?.[open.op] : "held";
-  run.code.places.set(open.op, { take, phase: phaseOfStored[known ?? "asked"] });
+  ensurePlaces(run).held.set(open.op, { take, phase: phaseOfStored[known ?? "asked"] });
 }
 
 /** Lets the next commit free the place of the select `op`, if the code still holds it. */
 export function freePlace(run: Run, op: string): void {
   const { stored, unstored } = run;
-  const { places } = run.code;
-  const phase = places.get(op)?.phase;
-  if (!places.delete(op) || stored.data.takes?.[op] === undefined) return;
+  const held = run.places?.held;
+  const phase = held?.get(op)?.phase;
+  if (!held?.delete(op) || stored.data.takes?.[op] === undefined) return;
   noteFreedPlace(run);
-  if (phase === "new" || phase === "used") unstored.spent.add(op);
+  if (phase === "new" || phase === "used") (unstored.spent ??= new Set()).add(op);
   if (phase !== "lost") return;
   for (const [id, taken] of retakesOf(run))
-    if (taken === op && run.selects.registered.delete(id)) unstored.cancels.add(id);
+    if (taken === op && run.selects.registered.delete(id)) ensureWithdrawn(unstored).cancels.add(id);
 }
 
 /** The open selects that take places again: the operation of each take, by the ID of the select. */
@@ -69,7 +71,7 @@ export function retakesOf({ selects }: Run): Map<string, string> {
 
 /** Frees the places of an item of a map that has ended, except those of the branches that it has left running. */
 export function freePlacesOfItem(run: Run, item: string): void {
-  for (const op of run.code.places.keys()) {
+  for (const op of run.places?.held.keys() ?? []) {
     if (!op.startsWith(`${item}.`)) continue;
     const branch = op.slice(0, op.lastIndexOf(".") + 1);
     const isInUse = branch !== `${item}.` && [...run.open.values()].some((open) => open.op.startsWith(branch));
@@ -77,9 +79,8 @@ export function freePlacesOfItem(run: Run, item: string): void {
   }
 }
 
-export function hasPlace(run: Run, isWanted: (place: HeldPlace) => boolean): boolean {
-  const { places } = run.code;
-  return places.size > 0 && [...places.values()].some(isWanted);
+export function hasPlace({ places }: Run, isWanted: (place: HeldPlace) => boolean): boolean {
+  return places !== undefined && [...places.held.values()].some(isWanted);
 }
 
 /** Whether the code has taken this place, but a retry or a fork has removed it from the state. */
@@ -88,17 +89,18 @@ export function isLost({ phase, isOfStep }: HeldPlace): boolean {
 }
 
 /** Whether the code holds as many takes as it may. */
-export function hasAllPlaces({ code: { places } }: Run): boolean {
-  return places.size >= placesMax && [...places.values()].filter(({ isOfStep }) => !isOfStep).length >= placesMax;
+export function hasAllPlaces({ places }: Run): boolean {
+  if (places === undefined || places.held.size < placesMax) return false;
+  return [...places.held.values()].filter(({ isOfStep }) => !isOfStep).length >= placesMax;
 }
 
 /** Marks the new places as used, because a step begins. */
-export function usePlaces(run: Run): void {
-  for (const place of run.code.places.values()) if (place.phase === "new") place.phase = "used";
+export function usePlaces({ held }: Places): void {
+  for (const place of held.values()) if (place.phase === "new") place.phase = "used";
 }
 
 export function regainPlace(run: Run, op: string): void {
-  const place = run.code.places.get(op);
+  const place = run.places?.held.get(op);
   if (place?.phase === "lost") place.phase = "new";
 }
 
@@ -111,7 +113,7 @@ export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: bo
   for (const op of Object.keys(run.stored.data.takes ?? {}))
     if (run.open.get(op)?.kind === "select") takes[op] = "asked";
   for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";
-  for (const [op, { phase }] of run.code.places) {
+  for (const [op, { phase }] of run.places?.held ?? []) {
     if (phase === "lost") takes[op] = "asked";
     else takes[op] = phase === "new" && isBeforeStep ? "held" : "spent";
   }
@@ -124,11 +126,10 @@ export function withPlaces<Body extends Pick<PatchBody, "Spend" | "Free">>(
   body: Body,
   takes: Takes = {},
 ): Body {
-  const before = run.stored.data.takes;
-  if (before === undefined) return body;
+  const before = run.stored.data.takes ?? {};
   const freed = Object.keys(before).filter((op) => takes[op] === undefined);
   const spent = Object.keys(before).filter((op) =>
-    takes[op] === undefined ? run.unstored.spent.has(op) : takes[op] === "spent" && before[op] !== "spent",
+    takes[op] === undefined ? run.unstored.spent?.has(op) : takes[op] === "spent" && before[op] !== "spent",
   );
   return {
     ...body,
@@ -138,6 +139,6 @@ export function withPlaces<Body extends Pick<PatchBody, "Spend" | "Free">>(
 }
 
 /** Marks the places as spent that the commit which was just stored has spent. */
-export function notePlacesStored(run: Run): void {
-  for (const [op, place] of run.code.places) if (run.stored.data.takes?.[op] === "spent") place.phase = "spent";
+export function notePlacesStored(run: Run, { held }: Places): void {
+  for (const [op, place] of held) if (run.stored.data.takes?.[op] === "spent") place.phase = "spent";
 }

@@ -10,7 +10,8 @@ import { resultChannel } from "../../../protocol/frozen/names.js";
 import type { SelectBody } from "../../../protocol/http/requests.js";
 import { retakeSelect } from "../../../runs/format/run.js";
 import { hasPlace, isLost, retakesOf, withPlaceName } from "./places.js";
-import type { HeldPlace, Run } from "../run.js";
+import type { HeldPlace } from "./records.js";
+import type { Run } from "../run.js";
 
 /** For each branch, the number of its first operation that waits for a lost place. */
 type Barriers = Map<string, number>;
@@ -20,7 +21,7 @@ export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
   if (!hasPlace(run, isLost)) return undefined;
   const barriers: Barriers = new Map();
   const busy = busyBranches(run);
-  for (const [op, place] of run.code.places) if (isLost(place)) addBarrier(barriers, op, busy);
+  for (const [op, place] of run.places?.held ?? []) if (isLost(place)) addBarrier(barriers, op, busy);
   return (op) => isBehind(barriers, op);
 }
 
@@ -29,7 +30,7 @@ export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
  * report that the children are gone.
  */
 export function postponedResults(run: Run): Set<string> {
-  const effects = Array.from(run.code.postponed.values(), ({ effect }) => effect);
+  const effects = Array.from(run.places?.postponed.values() ?? [], ({ effect }) => effect);
   return new Set(effects.flatMap((effect) => (effect.kind === "spawn" ? resultChannel(effect.spawn.id) : [])));
 }
 
@@ -43,7 +44,7 @@ export function selectsForLost(run: Run): SelectBody[] {
   const busy = busyBranches(run);
   const asked = new Set(retakesOf(run).values());
   const selects: SelectBody[] = [];
-  for (const [op, place] of run.code.places) {
+  for (const [op, place] of run.places?.held ?? []) {
     if (!isLost(place)) continue;
     if (!isBehind(barriers, op) && !asked.has(op))
       selects.push({ ID: retakeSelect(op, run.commits.turns), Cases: withPlaceName(op, [place.take]) });
@@ -54,8 +55,9 @@ export function selectsForLost(run: Run): SelectBody[] {
 
 /** The places that the code has taken before this operation, in its branch or around it. */
 export function placesAround(run: Run, op: string): HeldPlace[] {
+  if (run.places === undefined) return [];
   const busy = busyBranches(run);
-  return [...run.code.places].flatMap(([take, place]) => {
+  return [...run.places.held].flatMap(([take, place]) => {
     if (place.isOfStep) return [];
     const barriers: Barriers = new Map();
     addBarrier(barriers, take, busy);

@@ -11,7 +11,8 @@ import type { StateOut } from "../../../protocol/http/responses.js";
 import { placeName, readRetakeSelect, retakeSelect } from "../../../runs/format/run.js";
 import type { OpenStep } from "../open.js";
 import { freePlace, phaseOfStored, retakesOf, withPlaceName } from "./places.js";
-import type { HeldPlace, Run } from "../run.js";
+import { ensurePlaces, type HeldPlace, type Places } from "./records.js";
+import type { Run } from "../run.js";
 
 /** The most permits that the steps of a run hold or have asked for. A state has at most 1,000 places and 1,024 selects. */
 const needsMax = 512;
@@ -22,30 +23,30 @@ const noTake: HeldPlace["take"] = { Op: caseOps.take };
 /** Call this when a step becomes due. It joins the queue of its run, unless the state has its take already. */
 export function needPlace(run: Run, step: OpenStep): void {
   const { op, take } = step;
-  const { places, stepQueues } = run.code;
   const stored = run.stored.data.takes?.[op];
   if (stored !== undefined) {
-    places.set(op, { take: take ?? noTake, phase: phaseOfStored[stored], isOfStep: true });
+    ensurePlaces(run).held.set(op, { take: take ?? noTake, phase: phaseOfStored[stored], isOfStep: true });
     if (take === undefined) freePlace(run, op);
   } else if (take !== undefined) {
     const name = queueNameOf(take);
-    stepQueues.set(name, (stepQueues.get(name) ?? new Set()).add(step));
+    const { queues } = ensurePlaces(run);
+    queues.set(name, (queues.get(name) ?? new Set()).add(step));
   }
 }
 
 /** Call this when an attempt has ended, or when its step is no longer open. */
 export function leavePlace(run: Run, step: OpenStep): void {
-  if (step.take === undefined) return;
-  const { stepQueues } = run.code;
+  if (step.take === undefined || run.places === undefined) return;
+  const { queues } = run.places;
   const name = queueNameOf(step.take);
-  const queue = stepQueues.get(name);
-  if (queue?.delete(step) && queue.size === 0) stepQueues.delete(name);
+  const queue = queues.get(name);
+  if (queue?.delete(step) && queue.size === 0) queues.delete(name);
   freePlace(run, step.op);
 }
 
 /** Whether the step may not begin yet. One whose result is known needs no place. */
-export function lacksPlace({ code, durable }: Run, { op, take }: OpenStep): boolean {
-  return take !== undefined && (code.places.get(op)?.phase ?? "lost") === "lost" && !durable.ended.has(op);
+export function lacksPlace({ places, attempts }: Run, { op, take }: OpenStep): boolean {
+  return take !== undefined && (places?.held.get(op)?.phase ?? "lost") === "lost" && !attempts?.ended.has(op);
 }
 
 /**
@@ -53,11 +54,11 @@ export function lacksPlace({ code, durable }: Run, { op, take }: OpenStep): bool
  * @param isBlocked a step that waits for something else must hold no place meanwhile, because runs could deadlock
  */
 export function askForPlaces(run: Run, isBlocked: ((op: string) => boolean) | undefined): void {
-  const { places, stepQueues } = run.code;
-  const asked = [...places.values()].filter((place) => place.isOfStep);
+  const { held, queues } = ensurePlaces(run);
+  const asked = [...held.values()].filter((place) => place.isOfStep);
   const waiting = Map.groupBy(asked, ({ take, phase }) => phase === "lost" && queueNameOf(take));
   let room = needsMax - asked.reduce((sum, { take }) => sum + (take.Needs?.length ?? 0), 0);
-  for (const [name, queue] of stepQueues) {
+  for (const [name, queue] of queues) {
     let count = waiting.get(name)?.length ?? 0;
     for (const step of queue) {
       const { op, take = noTake, aborted } = step;
@@ -65,27 +66,26 @@ export function askForPlaces(run: Run, isBlocked: ((op: string) => boolean) | un
       if (count >= waitingMax) break;
       if (aborted || isBlocked?.(op) || !lacksPlace(run, step)) continue;
       queue.delete(step);
-      places.set(op, { take, phase: "lost", isOfStep: true });
+      held.set(op, { take, phase: "lost", isOfStep: true });
       room -= take.Needs?.length ?? 0;
       count += 1;
     }
-    if (queue.size === 0) stepQueues.delete(name);
+    if (queue.size === 0) queues.delete(name);
   }
 }
 
 /** Lets the steps ask again whose places the delivered state lacks. The service frees them when a run is paused. */
-export function noteLostPlaces(run: Run, { Places = [], Results }: Pick<StateOut, "Places" | "Results">): void {
-  const { places } = run.code;
-  if (places.size === 0) return;
-  const held = new Set(Places.map(({ As }) => As));
-  const isGone = (op: string) => places.get(op)?.isOfStep && !held.has(placeName(op));
-  for (const [op, place] of places) if (isGone(op)) place.phase = "lost";
-  for (const { Select } of Results) if (isGone(readRetakeSelect(Select) ?? "")) run.selects.registered.delete(Select);
+export function noteLostPlaces(run: Run, { held }: Places, state: Pick<StateOut, "Places" | "Results">): void {
+  const stored = new Set(state.Places?.map(({ As }) => As));
+  const isGone = (op: string) => held.get(op)?.isOfStep && !stored.has(placeName(op));
+  for (const [op, place] of held) if (isGone(op)) place.phase = "lost";
+  for (const { Select } of state.Results)
+    if (isGone(readRetakeSelect(Select) ?? "")) run.selects.registered.delete(Select);
 }
 
 /** The takes of steps that the service does not have yet. */
 export function selectsForSteps(run: Run): SelectBody[] {
-  const lost = [...run.code.places].filter(([, { isOfStep, phase }]) => isOfStep && phase === "lost");
+  const lost = [...(run.places?.held ?? [])].filter(([, { isOfStep, phase }]) => isOfStep && phase === "lost");
   const asked = new Set(lost.length > 0 ? retakesOf(run).values() : []);
   return lost
     .filter(([op]) => !asked.has(op))

@@ -11,21 +11,24 @@ import { readAs } from "../../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, ReplacedVars, VarChange } from "../../../runs/format/run.js";
 import { bare, fromStored, passing } from "../../values/stored/json.js";
 import { varsAfterFirstTurn } from "./loops.js";
-import type { FirstTurns, Run } from "../run.js";
+import { ensureWatch, type FirstTurns } from "./records.js";
+import type { Run } from "../run.js";
+import { ensureLoops } from "../loops/records.js";
 import { passSeenVars } from "./seen.js";
 import { hasMembers, memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./changes.js";
 import { joinReplaced, replacedDepthOf, replaceWithCopy, turnedInto } from "./identity.js";
 import { changedParts, copiedParts, isWithin, missingParts } from "./parts.js";
 import { sharingOf } from "./sharing.js";
+import { lastCopyOf } from "./watch.js";
 
 /** Gives the variables of the loop the values with which its stored iteration began. */
 export function resumeLoop(run: Run, loop: string): void {
-  const frame = run.durable.loops.get(loop);
+  const frame = run.loops?.frames.get(loop);
   if (frame?.vars === undefined) return;
   const { vars, replacedVars, copiedVars = [] } = frame;
   const { ownVars, hasMovedVars } = parallelFrameOf(run, loop) ?? {};
   const isAhead = run.isReplay && firstTurnsOf(run).size > 0;
-  if (isAhead && ownVars) run.code.loopVars.skipped.set(loop, { paths: ownVars, replaced: replacedVars ?? {} });
+  if (isAhead && ownVars) ensureLoops(run).vars.skipped.set(loop, { paths: ownVars, replaced: replacedVars ?? {} });
   const share = sharingOf(run.vars, frame.sharedVars);
   // Without `replacedVars`, the copies of the loop are unknown.
   const copied = replacedVars ? copiedVars : Object.keys(vars).map((name) => [name]);
@@ -43,7 +46,7 @@ export function resumeLoop(run: Run, loop: string): void {
 function addedByChangedCode(run: Run, { vars = {}, replacedVars, deletedVars = [] }: LoopFrame): VarChange[] {
   // Without `replacedVars`, it is unknown what the loop has deleted.
   if (replacedVars === undefined) return [];
-  const { copy } = run.code.loopVars;
+  const copy = lastCopyOf(run);
   return missingParts(copy, vars, replacedVars)
     .filter((path) => !deletedVars.some((deleted) => isWithin(path, deleted)))
     .map((path) => ({ path, ...present({ value: valueAt(copy, path) }) }));
@@ -51,7 +54,7 @@ function addedByChangedCode(run: Run, { vars = {}, replacedVars, deletedVars = [
 
 /** Calls the body of a resumed loop. Up to its first `await`, it sees the parts of other code as they were then. */
 export function withVarsOfIteration<T>(run: Run, loop: string, body: () => T): T {
-  const { vars } = run.durable.loops.get(loop) ?? {};
+  const { vars } = run.loops?.frames.get(loop) ?? {};
   if (vars === undefined || parallelFrameOf(run, loop) === undefined) return body();
   const before = Object.fromEntries(Object.entries(vars).map(([name, value]) => [name, revived(run, value)]));
   const swaps = changedParts(run.vars, before).map(({ path }) => ({
@@ -79,7 +82,7 @@ export function withVarsOfIteration<T>(run: Run, loop: string, body: () => T): T
  * loop as early as the outer one.
  */
 function parallelFrameOf(run: Run, loop: string): LoopFrame | undefined {
-  const frame = run.durable.loops.get(loop);
+  const frame = run.loops?.frames.get(loop);
   if (frame?.ownVars) return frame;
   return loop.includes("@") ? parallelFrameOf(run, loop.slice(0, loop.lastIndexOf("@"))) : undefined;
 }
@@ -90,9 +93,9 @@ export function changesOfLoop(run: Run, loop: string): () => void {
   const originals = copiedVars.map((path) => ({ path, original: valueAt(run.vars, path) }));
   // The end of the loop must overwrite each value in between, which the change of a list by position may not do.
   const paths = (changedVars ?? []).flatMap(({ path, added }) => (added ? [] : [path]));
-  run.code.loopVars.skipped.set(loop, { paths, replaced: replacedVars });
+  ensureLoops(run).vars.skipped.set(loop, { paths, replaced: replacedVars });
   return () => {
-    run.code.loopVars.skipped.delete(loop);
+    ensureLoops(run).vars.skipped.delete(loop);
     const share = sharingOf(run.vars, sharedVars);
     // If parallel code has replaced the original meanwhile, that code may refer to the new object.
     for (const { path, original } of originals)
@@ -107,7 +110,7 @@ export function changesOfLoop(run: Run, loop: string): () => void {
  * entry is over. A loop whose iteration has begun earlier keeps its parts, because its code has built them.
  */
 export function passEntry(run: Run, op: string): void {
-  const { before, skipped } = run.code.loopVars;
+  const { before, skipped } = ensureLoops(run).vars;
   const begun = (firstTurnsOf(run).get(op) ?? []).filter(([loop]) => before.has(loop));
   for (const turn of Map.groupBy(begun, ([, { firstTurn }]) => firstTurn?.order).values()) {
     const [, frame] = turn[0] as (typeof turn)[number];
@@ -126,14 +129,14 @@ export function restoreSeenVars(run: Run, entry: JournalEntry): void {
 
 /** Gives these values to the parts of the loops whose end or stored iteration is still ahead. */
 function restoreSkipped(run: Run, values: Members, omitted: readonly string[] = []): void {
-  const loops = [...run.code.loopVars.skipped.values()];
+  const loops = [...ensureLoops(run).vars.skipped.values()];
   const paths = loops.flatMap((loop) => loop.paths).filter(([name = ""]) => !omitted.includes(name));
   if (paths.length > 0)
     restore(run, copiedParts(run.vars, values, paths), joinReplaced(loops.map(({ replaced }) => replaced)));
 }
 
 function firstTurnsOf(run: Run): FirstTurns {
-  return (run.code.loopVars.firstTurns ??= findFirstTurns(run));
+  return (ensureLoops(run).vars.firstTurns ??= findFirstTurns(run));
 }
 
 function findFirstTurns({ origin: { data } }: Run): FirstTurns {
@@ -163,8 +166,8 @@ function positionAfter(op: string, positions: ReadonlyMap<string, number>, lates
 
 /** @param replaced undefined if each variable may have been replaced */
 export function restore(run: Run, changes: readonly VarChange[], replaced: ReplacedVars | undefined): void {
-  const { vars, code } = run;
-  const { removed } = code.loopVars;
+  const { vars } = run;
+  const { removed } = ensureWatch(run);
   const wanted = withChanges(vars, changes, (stored) => revived(run, stored));
   for (const name of new Set(changes.map(({ path: [first = ""] }) => first))) {
     const depth = replaced === undefined ? 0 : replacedDepthOf(replaced, name);

@@ -9,7 +9,9 @@
 import { present } from "../../../protocol/frozen/present.js";
 import type { JournalEntry, SeenVars } from "../../../runs/format/run.js";
 import type { Run } from "../run.js";
+import { ensureLoops } from "../loops/records.js";
 import { changesOf, memberOf, namesIn, withChanges, type Members } from "./changes.js";
+import { lastCopyOf } from "./watch.js";
 
 /** An entry leaves out a variable whose difference would bring its note above this many characters of JSON. */
 const noteLengthMax = 2048;
@@ -18,11 +20,11 @@ const noteLengthMax = 2048;
  * The field `seenVars` for a new entry. Call it when the copy of the variables is that with which the code continues.
  */
 export function seenVarsOf(run: Run, op: string): { seenVars?: SeenVars } {
-  const watch = run.code.loopVars;
+  const watch = ensureLoops(run).vars;
   const loopsAround = op.split("@").length - 1;
   // Hosted code cannot read its variables.
   if (run.isReplay || run.origin.workflow.isHosted || watch.before.size <= loopsAround) return {};
-  const seenVars = differenceOf(lastSeen(run, op), watch.copy);
+  const seenVars = differenceOf(lastSeen(run, op), lastCopyOf(run));
   passSeenVars(run, { op, seenVars });
   return { seenVars };
 }
@@ -49,16 +51,16 @@ function differenceOf(before: Members, after: Members): SeenVars {
  * the journal.
  */
 export function passSeenVars(run: Run, { op, seenVars }: Pick<JournalEntry, "op" | "seenVars">): Members {
-  const watch = run.code.loopVars;
+  const watch = ensureLoops(run).vars;
   const seen = withChanges(lastSeen(run, op), seenVars?.changes ?? []);
   watch.seen.set(iterationOf(op), seen);
   watch.isRead = true;
   return seen;
 }
 
-function lastSeen({ code, durable }: Run, op: string): Members {
-  const atStart = durable.loops.get(op.slice(0, Math.max(0, op.lastIndexOf("@"))))?.vars;
-  return code.loopVars.seen.get(iterationOf(op)) ?? atStart ?? {};
+function lastSeen({ loops }: Run, op: string): Members {
+  const atStart = loops?.frames.get(op.slice(0, Math.max(0, op.lastIndexOf("@"))))?.vars;
+  return loops?.vars.seen.get(iterationOf(op)) ?? atStart ?? {};
 }
 
 /** The start of the names of all operations in the innermost iteration around `op`. It is empty outside of loops. */

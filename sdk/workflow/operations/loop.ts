@@ -41,7 +41,7 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
   watchLoop(run, loop.op);
   const keep = (n: number, carry: unknown) =>
     keepCarry(run, scope, loop, n, values.stored(carry, "the carry of a loop"));
-  const stored = run.durable.loops.get(loop.op);
+  const stored = run.loops?.frames.get(loop.op);
   if (stored) {
     instance.settings.onStoredLoop?.(first, stored.carry);
     resumeLoop(run, loop.op);

@@ -134,7 +134,7 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
     freePlacesOfItem(instance.run, item.path);
     fill();
   };
-  instance.wideners.set(map, fill);
+  (instance.wideners ??= new WeakMap()).set(map, fill);
   fill();
 }
 

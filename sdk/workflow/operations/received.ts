@@ -101,10 +101,11 @@ export async function recorded<T>(
  * been told that the value has arrived, and the mistake may be in the receiver's schema.
  */
 function noted(scope: Scope, instance: Instance, { chan }: Received<unknown>, error: object): unknown {
-  const { run, schemaErrors, settings } = instance;
+  const { run, settings } = instance;
   const mayRefuse = isInboxOf(settings.id, String(chan));
   // A value that a replay finds invalid was valid once, and the code has continued with it.
-  if (mayRefuse && !run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
+  if (mayRefuse && !run.isReplay)
+    (instance.schemaErrors ??= new WeakMap()).set(error, { op: scope.path, progress: progressOf(run) });
   return error;
 }
 
@@ -117,11 +118,11 @@ export async function screened<T>(
   instance: Instance,
   received: Received<T>,
 ): Promise<{ readonly valid: T } | { readonly sinceMs: number }> {
-  const { run, schemaErrors } = instance;
+  const { run } = instance;
   const op = scope.path;
   const known = refusalOf(run, op);
   if (known) {
-    const hasStep = (run.journal.get(`${op}.1`) ?? run.durable.ended.get(`${op}.1`)) !== undefined;
+    const hasStep = (run.journal.get(`${op}.1`) ?? run.attempts?.ended.get(`${op}.1`)) !== undefined;
     if (hasStep) await instance.step(scope, schemaStep, () => null, {});
     warnOfRefusal(instance, op);
     return known;
@@ -130,7 +131,7 @@ export async function screened<T>(
     const selected = firstReading(scope, instance, received);
     return { valid: selected instanceof Promise ? await recorded(scope, instance, selected, received) : selected };
   } catch (error) {
-    const refused = schemaErrors.has(error as object) && refusalOf(run, op, writeError(error));
+    const refused = instance.schemaErrors?.has(error as object) && refusalOf(run, op, writeError(error));
     if (!refused) throw error;
     warnOfRefusal(instance, op);
     return refused;

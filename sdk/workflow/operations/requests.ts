@@ -51,7 +51,7 @@ export function request(scope: Scope, instance: Instance, name: string): Request
     };
     // A select that waits again is numbered below its first operation.
     const [select = ""] = result.Select.split(".0.");
-    instance.unanswered.set(result.Select, { holder: branchOf(select), giveUp });
+    (instance.unanswered ??= new Map()).set(result.Select, { holder: branchOf(select), giveUp });
     const answerInTime = (make: () => AskReply) => {
       if (isGivenUp && !instance.run.isReplay) instance.warnOnce(lateText(name));
       answer(make);
@@ -80,6 +80,7 @@ export function request(scope: Scope, instance: Instance, name: string): Request
  * with that, the requests stay open, because a retry continues with them.
  */
 export function endRequests({ unanswered, run }: Instance, iteration: Scope, { hasThrown = false } = {}): void {
+  if (unanswered === undefined) return;
   for (const [op, { giveUp }] of unanswered) {
     if (!op.startsWith(`${iteration.path}.`)) continue;
     unanswered.delete(op);
@@ -94,7 +95,7 @@ export function endRequests({ unanswered, run }: Instance, iteration: Scope, { h
  * @param withInner the branches within it end too
  */
 export function leaveRequests({ unanswered }: Instance, { path }: Scope, withInner: boolean, result?: unknown): void {
-  if (unanswered.size === 0) return;
+  if (!unanswered?.size) return;
   const isHeld = ({ holder }: TakenRequest) => holder === path || (withInner && holder?.startsWith(`${path}.`));
   const held = [...unanswered.values()].filter(isHeld);
   const heir = held.length > 0 && hasFunction(result) ? branchOf(path) : undefined;
@@ -118,7 +119,7 @@ function hasFunction(value: unknown): boolean {
  * branch may still reply. If the run has ended or failed in that turn, a retry continues with its requests.
  */
 export function takeAbandoned({ unanswered, run }: Instance): TakenRequest[] {
-  if (unanswered.size === 0 || run.phase.is !== "running") return [];
+  if (!unanswered?.size || run.phase.is !== "running") return [];
   const abandoned: TakenRequest[] = [];
   for (const [op, request] of unanswered) {
     if (request.holder !== undefined) continue;
@@ -147,7 +148,7 @@ function answering(scope: Scope, instance: Instance, name: string, result: Resul
     const answer = { name, ...(Value && "why" in Value && { error: shortError(Value.error) }) };
     const effect = () => ({ kind: "close", close: { Chan, Value }, unlessFailed }) as const;
     unlessClosed(() => instance.effect(own, { kind: "close", chan: Chan }, effect, { answer }));
-    instance.unanswered.delete(result.Select);
+    instance.unanswered?.delete(result.Select);
   };
 }
 

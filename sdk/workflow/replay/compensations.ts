@@ -72,7 +72,7 @@ function waitsForUnawaited({ run, remote, compensations }: Instance, one: Compen
  */
 function replayReturn({ run, unawaited }: Instance, begun: PromiseLike<unknown>, turn: number): void {
   const onReturn = async () => {
-    if (run.ending.compensationTurn?.number !== turn) return;
+    if (run.compensation?.turn?.number !== turn) return;
     unawaited.noteLeft();
     if (hasWaitedInTurn(run, turn)) await unawaited.replayFailed(turn);
   };

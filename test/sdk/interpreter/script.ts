@@ -10,7 +10,8 @@ import { beginIteration, endIteration, keepCarry } from "../../../sdk/interprete
 import { addEffect, addOpen, interrupt, mismatchOf, nameOperation, tell } from "../../../sdk/interpreter/operations.js";
 import type { OperationAnswer, Mismatch } from "../../../sdk/interpreter/operations.js";
 import type { Named, Open } from "../../../sdk/interpreter/open.js";
-import { isOver, newRun, type Origin, type Run } from "../../../sdk/interpreter/run.js";
+import type { Origin } from "../../../sdk/interpreter/origin.js";
+import { isOver, newRun, type Run } from "../../../sdk/interpreter/run.js";
 import { newScope, type Scope } from "../../../sdk/interpreter/scope.js";
 import { newStep } from "../../../sdk/interpreter/steps/steps.js";
 import { SlctError } from "../../../sdk/values/errors.js";
@@ -92,7 +93,7 @@ export class Script {
   }
 
   #iterate(scope: Scope, loop: Named, chan: string): void {
-    if (!this.run.durable.loops.has(loop.op)) keepCarry(this.run, scope, loop, 0, { value: null });
+    if (!this.run.loops?.frames.has(loop.op)) keepCarry(this.run, scope, loop, 0, { value: null });
     const { frame, iteration } = beginIteration(this.run, scope, loop);
     this.#receive(iteration, chan, () => {
       endIteration(this.run, iteration);

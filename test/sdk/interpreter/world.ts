@@ -10,7 +10,8 @@ import { commitOf, type Commit } from "../../../sdk/interpreter/commit/commit.js
 import { takeReady } from "../../../sdk/interpreter/interpreter.js";
 import { remedyFor, type Refusal } from "../../../sdk/interpreter/commit/refusals.js";
 import type { Request } from "../../../sdk/interpreter/commit/request.js";
-import { outcomeOf, type Origin } from "../../../sdk/interpreter/run.js";
+import type { Origin } from "../../../sdk/interpreter/origin.js";
+import { outcomeOf } from "../../../sdk/interpreter/run.js";
 import type { DueStep, StepResult } from "../../../sdk/interpreter/steps/steps.js";
 import { Script, type Branches } from "./script.js";
 

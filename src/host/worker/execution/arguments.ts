@@ -41,7 +41,7 @@ export class Arguments {
     const owner = this.#displaced.get(key);
     if (owner !== undefined && !this.#hasRepetitions(call.is)) return this.#pauseForOrder(call, owner);
     if (stored === undefined) return;
-    if (passedBy(run) !== undefined) run.durable.quirks.add("otherArguments");
+    if (passedBy(run) !== undefined) (run.quirks ??= new Set()).add("otherArguments");
     if (!hasQuirk(run, "otherArguments")) return this.#pauseForArguments(call);
     // A value that several calls get is that of the worker process or of the moment, such as the name of the worker.
     if (this.#asked.has(key)) this.#repeats.set(call.is, true);
@@ -84,7 +84,7 @@ export class Arguments {
 
 /** Undefined for a call without a stored result, and for one that a worker has stored without a hash. */
 function storedArguments(run: Run, { op, is }: Call): string | undefined {
-  const stored = run.journal.get(op) ?? run.durable.ended.get(op);
+  const stored = run.journal.get(op) ?? run.attempts?.ended.get(op);
   return stored?.is === is ? stored.args : undefined;
 }
 

@@ -188,7 +188,9 @@ export class Commands {
   /** @returns the concurrency */
   #openMap(command: Of<"map">, branch: Branch): number {
     const map = openMap(command, branch, this.#branches, this.#instance);
-    this.#instance.wideners.set(map, () => this.#outside.emit({ Widen: command.Op, Items: map.begun ?? 0 }, branch));
+    (this.#instance.wideners ??= new WeakMap()).set(map, () =>
+      this.#outside.emit({ Widen: command.Op, Items: map.begun ?? 0 }, branch),
+    );
     return map.concurrency;
   }
 
@@ -261,15 +263,14 @@ export class Commands {
 
   /** The journal has no fingerprint of a large input, because it never sees that value. The key of its reference has a hash. */
   #noteInput({ Value, Place }: Placed, scope: Scope): void {
-    const { journal, unstored } = this.#instance.run;
-    const { postponed } = this.#instance.run.code;
+    const { journal, unstored, places } = this.#instance.run;
     const op = lastOp(scope);
-    const entry = journal.get(op) ?? postponed.get(op)?.entry;
+    const entry = journal.get(op) ?? places?.postponed.get(op)?.entry;
     // A codec gives other bytes for the same value each time.
     if (entry === undefined || isHidden(Value)) return;
     const args = isKeptReference(Value) ? parseKey(Value.$slct)?.sha256.slice(0, inputHashLength) : undefined;
     this.#arguments.compare({ op, is: entry.is, args: args ?? "small", place: Place });
-    if (unstored.effects.has(op) || postponed.has(op)) Object.assign(entry, present({ args }));
+    if (unstored.outside?.effects.has(op) || places?.postponed.has(op)) Object.assign(entry, present({ args }));
   }
 
   async #select(
@@ -285,9 +286,9 @@ export class Commands {
     const [only, other] = Cases;
     if (only?.Result !== undefined && !other) operation.child = this.#branches.operation(only.Result)?.child;
     const tagged = Object.fromEntries(cases.entries());
-    const known = this.#instance.newOffers.size;
+    const known = this.#instance.newOffers?.size ?? 0;
     const selecting = p.select(tagged, Choice && { choice: Choice });
-    for (const offer of Group === undefined ? [] : [...this.#instance.newOffers.keys()].slice(known))
+    for (const offer of Group === undefined ? [] : [...(this.#instance.newOffers?.keys() ?? [])].slice(known))
       offer.group = Group;
     const selected = (await selecting) as unknown as Selected;
     const wire = Cases[Number(selected.tag)] ?? {};
@@ -390,7 +391,7 @@ export class Commands {
       case "report":
         return void instance.settings.onUnchecked?.(command.Message);
       case "forgo":
-        for (const quirk of command.Quirks) instance.run.durable.quirks.delete(quirk);
+        for (const quirk of command.Quirks) instance.run.quirks?.delete(quirk);
         return undefined;
       case "headers":
         return void instance.setHeaders(storedHeaders(command.Value as RunHeaders).headers);

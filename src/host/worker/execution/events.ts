@@ -35,7 +35,7 @@ export function* guessedTurns(
   for (const entry of entries) {
     const read = readEntry(entry);
     if (!isOperation(entry.op) || isHidden(entry.op) || shelvedIn(entry)) return;
-    clock = clockAfter(clock, entry, run.durable.loops);
+    clock = clockAfter(clock, entry, run.loops);
     const turn = { epoch: drawingEpoch(entry), nowMs: clock.turn.now };
     if (read.kind === "step" || read.kind === "loop") {
       const { result, error } = read;
@@ -56,9 +56,9 @@ export function* guessedTurns(
 export function isUnaccepted(run: Run): boolean {
   const { isReplay, data } = run;
   const operations = [...data.journal, ...(data.begun ?? [])].map(({ op }) => op);
-  const { retries, loops, ended } = run.durable;
-  const hasOpenWork =
-    retries.size + loops.size + ended.size > 0 || [...run.selects.registered.keys()].some(isOperation);
+  const { attempts, loops } = run;
+  const records = (attempts ? attempts.retries.size + attempts.ended.size : 0) + (loops?.frames.size ?? 0);
+  const hasOpenWork = records > 0 || [...run.selects.registered.keys()].some(isOperation);
   const failure = data.retried?.error;
   const hasFailedLater = failure !== undefined && failure.code !== "invalid_value";
   return isReplay && !operations.some(isOperation) && !hasOpenWork && !hasFailedLater;

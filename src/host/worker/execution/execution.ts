@@ -101,7 +101,7 @@ export class Execution implements RemoteCode {
         ScheduledAt: run.data.retried?.scheduledAt,
         Unaccepted: isUnaccepted(run) ? (true as const) : undefined,
         Retried: (run.data.retried ?? run.data.mayRepeat) ? (true as const) : undefined,
-        Quirks: run.durable.quirks.size > 0 ? [...run.durable.quirks] : undefined,
+        Quirks: run.quirks?.size ? [...run.quirks] : undefined,
       }),
     };
     this.#emit({ Start }, this.#branches.main);

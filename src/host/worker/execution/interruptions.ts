@@ -56,8 +56,8 @@ function noteTimeout(run: Run, timer: string, open: Open): void {
   noteDroppedValues(run, [open], stops, (receive) => isSetBefore({ timer, receive }));
 }
 
-function hasBegun({ durable }: Run, { op, state }: OpenStep): boolean {
-  return state === "running" || durable.retries.has(op) || durable.ended.has(op);
+function hasBegun({ attempts }: Run, { op, state }: OpenStep): boolean {
+  return state === "running" || (attempts !== undefined && (attempts.retries.has(op) || attempts.ended.has(op)));
 }
 
 /** Whether the branch of the receive has set the timer before it, so that the timer is a timeout around it. */
@@ -80,7 +80,7 @@ export function drop(
   timer: string | undefined,
 ): void {
   if (operation.received !== undefined && (Return ?? Unread)) settleUnread(run, operation.received, Return === true);
-  const request = Unanswered && unanswered.get(operation.received ?? "");
+  const request = Unanswered && unanswered?.get(operation.received ?? "");
   if (request) request.holder = undefined;
   const open = openOf(run, operation);
   if (open?.kind !== "select") return;
@@ -94,15 +94,16 @@ export function drop(
  * waits for another one. The value of any other channel must not be lost, so it pauses the run.
  */
 export function refuse(
-  { run, schemaErrors, turns }: Instance,
+  instance: Instance,
   operation: Operation | undefined,
   { Message, Place }: { readonly Message: string; readonly Place?: string },
 ): void {
+  const { run, turns } = instance;
   const cause = new SlctError("invalid_value", Message);
   // A value that a replay finds invalid was valid once, and the code has gone on with it.
   const entry = run.isReplay ? undefined : run.journal.get(operation?.received ?? "");
   if (entry && isInboxOf(run.origin.id, String(exchangeIn(entry)?.Chan)))
-    schemaErrors.set(cause, { op: entry.op, progress: progressOf(run) });
+    (instance.schemaErrors ??= new WeakMap()).set(cause, { op: entry.op, progress: progressOf(run) });
   turns.break(bugAt(Place, { Message }, cause));
 }
 

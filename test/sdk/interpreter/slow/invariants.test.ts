@@ -55,9 +55,8 @@ class Trial {
       const ops = world.script.run.journal.entries.map(({ op }) => op);
       expect(new Set(ops).size, "I2").toBe(ops.length);
     }
-    const { journal } = world.script.run;
-    const { takeover } = world.script.run.durable;
-    const got = [...journal.entries.map(dataOf), ...takeover.received.map(({ Data }) => Data)];
+    const { journal, takeover } = world.script.run;
+    const got = [...journal.entries.map(dataOf), ...(takeover?.received ?? []).map(({ Data }) => Data)];
     const values = got.flatMap((one) => (one === undefined ? [] : [storedSignalOf(one).value]));
     expect(values.sort(), "I5").toEqual(this.#sent.sort());
     this.#seen.add("error" in world.data.result ? "error" : "value");
