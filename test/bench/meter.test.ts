@@ -5,7 +5,7 @@ import { excesses, perUnit, type Span } from "../../tools/meter/counts.js";
 function span(seconds: number, units: number): Span {
   const use = (idle: number, work: number) => ({
     bytes: 1000 * (idle * seconds + work * units),
-    calls: { tick: idle * seconds, step: work * units },
+    functions: { tick: idle * seconds, step: work * units },
   });
   const [records, requests] = [seconds + 18 * units, 2 * seconds + 3 * units];
   return { ms: 1000 * seconds, node: use(500, 120), worker: use(10, 70), records, requests };

@@ -18,7 +18,7 @@ const readyMs = 60_000;
 
 /** The allowed flags: names, addresses, and flags for measuring. Any other flag could change the result. */
 const identityFlags =
-  /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import|expose-gc)$/;
+  /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import|expose-gc|no-concurrent-recompilation)$/;
 const identityVariables = /^SLCT_CALLBACK_(SECRETS|ALLOW)$/;
 
 /** Flags and variables that change a default setting of the node. Durability is such a setting. */

@@ -36,9 +36,9 @@ export function perUnit(
   const net = (of: (span: Span) => number) => Math.max(0, of(span) - (of(idle) * span.ms) / idle.ms) / units;
   return {
     nodeKb: net(({ node }) => node.bytes / 1000),
-    nodeCalls: net(({ node }) => sum(Object.values(node.calls))),
+    nodeCalls: net(({ node }) => sum(Object.values(node.functions))),
     workerKb: net(({ worker }) => worker.bytes / 1000),
-    workerCalls: net(({ worker }) => sum(Object.values(worker.calls))),
+    workerCalls: net(({ worker }) => sum(Object.values(worker.functions))),
     records: net(({ records }) => records),
     requests: net(({ requests }) => requests),
   };

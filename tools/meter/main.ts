@@ -1,8 +1,8 @@
 /** `npm run meter`: counts what one unit of work costs a node and a worker, and fails if that exceeds a budget. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { budgets } from "./budgets.js";
 import { columns, excesses, perUnit, shown, type Column, type Counts } from "./counts.js";
@@ -16,7 +16,7 @@ const usage = `npm run meter -- [--only bytes|calls] [--top N] [WORKLOAD…]
 
   WORKLOAD      ${allNames.join(", ")} (default: all)
   --only KIND   bytes: kB, records and requests; calls: calls of functions (default: both)
-  --top N       also list the N functions that the node and the worker call most often
+  --top N       also list the N functions of the node and of the worker with the most bytes or calls
 `;
 
 /** Calls are counted without V8's optimizer, which removes many allocations. So each pass has processes of its own. */
@@ -49,24 +49,27 @@ async function main(options: Options): Promise<void> {
       found.set(name, { ...found.get(name), ...counts });
   const over = [...found].flatMap(([name, counts]) => excesses(name, counts, budgets[name]));
   const verdict =
-    over.length === 0 ? "All budgets hold." : "`--top 30` shows the calls. The budgets are in tools/meter/budgets.ts.";
+    over.length === 0
+      ? "All budgets hold."
+      : "`--top 30` shows where they come from. The budgets are in tools/meter/budgets.ts.";
   process.stdout.write(`${[table(found), "", ...over, verdict].join("\n")}\n`);
   if (over.length > 0) process.exitCode = 1;
 }
 
 async function* measure(dir: string, pass: Pass, { names, top }: Options): AsyncGenerator<[WorkloadName, Counts]> {
-  const rig = await Rig.open(dir, pass === "calls");
+  const rig = await Rig.open(dir, pass === "bytes" && top === 0 ? "none" : pass);
   try {
     // V8 optimizes a function for all workloads that it has seen, so the bytes need a warm-up with each of them.
-    for (const name of pass === "bytes" ? allNames : (["run"] as const))
-      await rig.measure(() => play(workloads[name], rig.target));
+    await rig.measure(async () => {
+      for (const name of pass === "bytes" ? allNames : (["run"] as const)) await play(workloads[name], rig.target);
+    });
     const idle = await rig.measure(() => sleep(idleMs));
     for (const name of names) {
       const span = await rig.measure(() => play(workloads[name], rig.target));
       const units = workloads[name].runs * workloads[name].unitsPerRun;
       const counts = perUnit(span, { idle, units });
       for (const who of ["node", "worker"] as const)
-        for (const line of mostCalled(span[who], { units, top })) process.stdout.write(`${name}, ${who}: ${line}\n`);
+        for (const line of costliest(span[who], { units, top })) process.stdout.write(`${name}, ${who}: ${line}\n`);
       yield [name, Object.fromEntries(passes[pass].map((column) => [column, counts[column]]))];
     }
   } finally {
@@ -74,17 +77,16 @@ async function* measure(dir: string, pass: Pass, { names, top }: Options): Async
   }
 }
 
-function mostCalled({ calls }: Reading, { units, top }: { readonly units: number; readonly top: number }): string[] {
-  const rows = Object.entries(calls).sort(([, one], [, other]) => other - one);
+function costliest({ functions }: Reading, { units, top }: { readonly units: number; readonly top: number }): string[] {
+  const rows = Object.entries(functions).sort(([, one], [, other]) => other - one);
   return rows.slice(0, top).map(([name, count]) => {
     const place = name.replace(/(file:\S+)@(\d+)$/, (_, url: string, offset: string) => lineOf(url, Number(offset)));
-    return `${shown(count / units).padStart(7)} ${place}`;
+    return `${shown(count / units).padStart(7)} ${place.replace(`${pathToFileURL(".").href}/`, "")}`;
   });
 }
 
 function lineOf(url: string, offset: number): string {
-  const file = fileURLToPath(url);
-  return `${relative(".", file)}:${readFileSync(file, "utf8").slice(0, offset).split("\n").length}`;
+  return `${url}:${readFileSync(new URL(url), "utf8").slice(0, offset).split("\n").length}`;
 }
 
 /** Each cell has a count, and its budget in brackets. */

@@ -8,7 +8,7 @@ import { SlctCluster } from "../bench/slct.js";
 import { requestsIn } from "../bench/workflows/slct-engine.js";
 import { startWorker, type WorkerProcess } from "../bench/workflows/worker-process.js";
 import type { Span } from "./counts.js";
-import { probeFlags, probeVariables, readProbe, type Reading } from "./probe.js";
+import { probeFlags, probeVariables, readProbe, type Detail, type Reading } from "./probe.js";
 import type { Target } from "./workloads.js";
 
 /** A node flushes its changed records once in a period, and that belongs to the work. */
@@ -21,10 +21,10 @@ export class Rig {
   readonly #cluster: SlctCluster;
   readonly #worker: WorkerProcess;
 
-  static async open(dir: string, countsCalls: boolean): Promise<Rig> {
-    const preload = { flags: probeFlags, env: probeVariables(join(dir, "node"), countsCalls) };
+  static async open(dir: string, detail: Detail): Promise<Rig> {
+    const preload = { flags: probeFlags, env: probeVariables(join(dir, "node"), detail) };
     const cluster = await SlctCluster.open({ dir, nodes: 1, preload });
-    const env = { ...process.env, ...probeVariables(join(dir, "worker"), countsCalls) };
+    const env = { ...process.env, ...probeVariables(join(dir, "worker"), detail) };
     const program = new URL("worker.js", import.meta.url);
     return new Rig(dir, cluster, await startWorker(program, cluster.apis, { execArgv: [...probeFlags], env }));
   }
@@ -78,6 +78,8 @@ export class Rig {
 }
 
 function difference(to: Reading, from: Reading): Reading {
-  const calls = Object.entries(to.calls).map(([name, count]) => [name, count - (from.calls[name] ?? 0)] as const);
-  return { bytes: to.bytes - from.bytes, calls: Object.fromEntries(calls) };
+  const added = Object.entries(to.functions).map(
+    ([name, count]) => [name, count - (from.functions[name] ?? 0)] as const,
+  );
+  return { bytes: to.bytes - from.bytes, functions: Object.fromEntries(added) };
 }
