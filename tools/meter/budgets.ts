@@ -4,13 +4,13 @@ import type { WorkloadName } from "./workloads.js";
 
 // prettier-ignore
 export const budgets: Readonly<Record<WorkloadName, Counts>> = {
-  run:      { nodeKb: 120, nodeCalls:  4800, workerKb:  73, workerCalls: 1570, records: 99, requests: 9 },
-  steps:    { nodeKb:  30, nodeCalls:  1450, workerKb:  35, workerCalls:  800, records: 99, requests: 9 },
-  alone:    { nodeKb:  43, nodeCalls:  1800, workerKb:  33, workerCalls:  830, records: 99, requests: 9 },
-  order:    { nodeKb: 275, nodeCalls: 13300, workerKb: 235, workerCalls: 4850, records: 99, requests: 9 },
-  signal:   { nodeKb: 220, nodeCalls:  8700, workerKb: 110, workerCalls: 2150, records: 99, requests: 9 },
-  children: { nodeKb: 103, nodeCalls:  5200, workerKb: 113, workerCalls: 2400, records: 99, requests: 9 },
-  state:    { nodeKb: 115, nodeCalls:  7500,                                   records: 99, requests: 9 },
+  run:      { nodeKb: 120, nodeCalls:  4800, workerKb:  73, workerCalls: 1570, records:   19, requests:  3.3 },
+  steps:    { nodeKb:  30, nodeCalls:  1450, workerKb:  35, workerCalls:  800, records:  6.5, requests: 1.35 },
+  alone:    { nodeKb:  43, nodeCalls:  1800, workerKb:  33, workerCalls:  830, records:  3.5, requests:  1.1 },
+  order:    { nodeKb: 275, nodeCalls: 13300, workerKb: 235, workerCalls: 4850, records:   46, requests:  5.6 },
+  signal:   { nodeKb: 220, nodeCalls:  8700, workerKb: 110, workerCalls: 2150, records:   35, requests:  5.5 },
+  children: { nodeKb: 103, nodeCalls:  5200, workerKb: 113, workerCalls: 2400, records:   19, requests:  1.2 },
+  state:    { nodeKb: 115, nodeCalls:  7500,                                   records: 13.5, requests:  3.1 },
 };
 
 /**
