@@ -83,8 +83,10 @@ function matches(value: unknown, pattern: RegExp): boolean {
 
 function areHeaders(headers: unknown): boolean {
   if (typeof headers !== "object" || headers === null) return false;
-  for (const value of Object.values(headers))
+  for (const name in headers) {
+    const value = (headers as Readonly<Record<string, unknown>>)[name];
     if (typeof value !== "string" || !headerValueForm.test(value)) return false;
+  }
   return true;
 }
 

@@ -1,7 +1,7 @@
 /** Checks the headers of a request before it is sent, because `fetch` would report a wrong one like a broken connection. */
 import { SlctError } from "../../values/errors.js";
 
-const plainName = /^[\w-]+$/;
+const plainName = /^[a-z\d_-]+$/;
 const plainValue = /^[!-~]+(?: [!-~]+)*$/;
 
 /**
@@ -15,7 +15,8 @@ export function checkedHeaders(given: Readonly<Record<string, string | undefined
     if (value === undefined) continue;
     // `Headers` is slow, and would leave such plain headers as they are.
     const isPlain = typeof value === "string" && plainName.test(name) && plainValue.test(value);
-    headers[name.toLowerCase()] = isPlain ? value : checkedHeader([name.toLowerCase(), value]);
+    if (isPlain) headers[name] = value;
+    else headers[name.toLowerCase()] = checkedHeader([name.toLowerCase(), value]);
   }
   return headers;
 }
