@@ -11,7 +11,8 @@ import { onJournalPage, readJournalPage, type JournalHead, type JournalOptions }
 import { lengthOf } from "../../interpreter/for-worker.js";
 import { decoded, read, withValuesOfRun, type Coding } from "../../values/codecs/coding.js";
 import { SlctError } from "../../values/errors.js";
-import { HeldResults, resultIn, type Shelved, type ShelvedValues } from "../../values/stored/shelf.js";
+import { resultOfEntry } from "../../../runs/format/format.js";
+import { HeldResults, type Shelved, type ShelvedValues } from "../../values/stored/shelf.js";
 
 /** The entries that are decoded at the same time. Each may download a large value. */
 const entriesAtOnce = 32;
@@ -51,7 +52,7 @@ export class ShelfReader implements ShelvedValues {
   }
 
   get({ op }: Shelved): Promise<Json> {
-    const value = this.#last.then(async () => resultIn(await withValuesOfRun(this.#coding, await this.#find(op))));
+    const value = this.#last.then(async () => resultOfEntry(await withValuesOfRun(this.#coding, await this.#find(op))));
     this.#last = value.catch(() => undefined);
     return value as Promise<Json>;
   }

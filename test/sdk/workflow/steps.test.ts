@@ -20,6 +20,7 @@ test("`p` and the context of a step can be destructured and spread, and their ge
     return copy;
   };
   const { result } = await start(async (p) => {
+    // eslint-disable-next-line @typescript-eslint/unbound-method -- the test shows that the function needs no `this`
     const { step } = copied(p);
     return step("count", (context) => copied(context).attempt);
   });
