@@ -7,7 +7,6 @@ import { offAbort, onAbort } from "./abort.js";
 import { Cutoff } from "./cutoff.js";
 import type { Due } from "./deadlines.js";
 import type { Sent } from "./exchange.js";
-import type { Liveness } from "./liveness.js";
 
 /** Why an attempt was given up: its node was silent or behind, its own time was over, or that of the call. */
 export type Cut = "silence" | "timeout" | "deadline";
@@ -25,6 +24,11 @@ export interface Abortable {
 interface Caller extends Abortable {
   readonly method: string;
   readonly endless?: boolean;
+}
+
+/** What an attempt needs of liveness.ts, whose declarations need the types of a platform. */
+interface Liveness {
+  watch(endpoint: string, onSilent: () => void): () => void;
 }
 
 /** @throws the reason for which the caller has ended the call */
