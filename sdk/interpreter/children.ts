@@ -14,14 +14,8 @@ export interface Children {
   readonly named: Set<string>;
 }
 
-export function ensureChildren(run: {
-  children: Children | undefined;
-  readonly code: { ownedChildren: ReadonlyMap<string, ChildOwner> | undefined; keyedChildren: ReadonlySet<string> };
-}): Children {
-  run.children ??= { owned: new Map(), calls: new Map(), keyed: new Set(), named: new Set() };
-  run.code.ownedChildren = run.children.owned;
-  run.code.keyedChildren = run.children.keyed;
-  return run.children;
+export function ensureChildren(run: { children: Children | undefined }): Children {
+  return (run.children ??= { owned: new Map(), calls: new Map(), keyed: new Set(), named: new Set() });
 }
 
 /** The part of a run with which a child ends: its `p.call`, or the `p.scope` in which it was spawned. */

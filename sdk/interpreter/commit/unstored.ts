@@ -4,7 +4,6 @@
 import type { CloseItem, MakeBody } from "../../../protocol/http/requests.js";
 import type { ResultOut } from "../../../protocol/http/responses.js";
 import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import { noMembers } from "../../values/empty.js";
 import type { Spawn } from "../../values/start.js";
 
 /** Most commits have only results and the ends of steps. So each other list is made with its first member. */
@@ -20,8 +19,6 @@ export interface Changes {
   size: CommitSize;
 
   outside: Outside | undefined;
-  /** The worker reads `outside.bound` here. */
-  bound: ReadonlySet<string>;
   withdrawn: Withdrawn | undefined;
   /** The selects whose values return to their shared channels, because no code has got them. */
   returned: Set<string> | undefined;
@@ -39,7 +36,6 @@ export function noChanges(mustCommit: boolean): Changes {
     mustCommit,
     size: emptyCommitSize(),
     outside: undefined,
-    bound: noMembers,
     withdrawn: undefined,
     returned: undefined,
     dropped: undefined,
@@ -57,9 +53,7 @@ export interface Outside {
 }
 
 export function ensureOutside(unstored: Changes): Outside {
-  unstored.outside ??= { effects: new Map(), bound: new Set(), disowned: new Set() };
-  unstored.bound = unstored.outside.bound;
-  return unstored.outside;
+  return (unstored.outside ??= { effects: new Map(), bound: new Set(), disowned: new Set() });
 }
 
 /** The selects that have ended before the service gave them a result. */

@@ -25,12 +25,12 @@ export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime
 
 /** Those of these children that another run has started. */
 export async function foreignChildren(
-  { origin, code }: Run,
+  { origin, children: known }: Run,
   children: readonly string[],
   lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<ReadonlySet<string>> {
-  const ids = children.filter((id) => code.keyedChildren.has(id));
+  const ids = children.filter((id) => known?.keyed.has(id));
   const foreign = new Set<string>();
   for (let at = 0; at < ids.length; at += parallelMax) {
     const checks = ids.slice(at, at + parallelMax).map(async (id) => {
