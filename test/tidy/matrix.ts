@@ -51,7 +51,7 @@ const outsideOfCluster = [
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue)$/,
 ];
-const clusterTypes = [/^(pino|level|classic-level|abstract-level)$/];
+const clusterTypes = [/^(pino|level|classic-level|abstract-level)$/, /^cluster\/tallies\.ts$/];
 const clusterRows = Object.entries(rooms).map(([room, others]): Row => ({
   from: new RegExp(`^cluster/${room}/`),
   may: [seams, ...[room, ...others].map((name) => new RegExp(`^cluster/${name}/`)), ...outsideOfCluster],
@@ -115,7 +115,7 @@ export const matrix: readonly Row[] = [
     may: [
       /^(login\/issuer\.ts|jose)$/,
       within("api", "runs"),
-      /^migrations\/(gates|newer-fields)\.ts$/,
+      /^(migrations\/(gates|newer-fields)|cluster\/tallies)\.ts$/,
       /^select\/(types|command|outcome|restore|states\/run-state)\.ts$/,
       builtin,
       /^(express|ajv|prom-client|@marcbachmann\/cel-js)(\/|$)/,
