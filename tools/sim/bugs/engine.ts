@@ -56,8 +56,8 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "responses-not-remembered",
     file: "select/machine.ts",
-    find: "if (!recalled) remember(txn, response);",
-    replace: 'if (!recalled && response.kind !== "state") remember(txn, response);',
+    find: "if (!recalled) remember(txn, answer);",
+    replace: 'if (!recalled && answer.kind !== "state") remember(txn, answer);',
     why: "a repeated request is applied twice",
   },
   {

@@ -14,16 +14,15 @@ export const hostBugs: readonly Bug[] = [
   {
     name: "failed-write-ignored",
     file: "cluster/driver.ts",
-    find: "      await write;",
-    replace: "      await write?.catch(() => undefined);",
+    find: "if (write !== undefined) await write;",
+    replace: "await write?.catch(() => undefined);",
     why: "the node continues after a failed write",
   },
   {
     name: "vote-not-written",
     file: "cluster/driver.ts",
-    find: "this.#log.append(hardState === undefined ? { entries } : { hardState, entries });",
-    replace:
-      "this.#log.append(hardState === undefined || entries.length === 0 ? { entries } : { hardState, entries });",
+    find: "this.#log.append({ hardState, entries, ",
+    replace: "this.#log.append({ hardState: entries.length === 0 ? undefined : hardState, entries, ",
     why: "term and vote are written only together with entries",
   },
   {

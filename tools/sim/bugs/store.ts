@@ -7,8 +7,8 @@ const bugsOnDisk: readonly Omit<Bug, "store">[] = [
   {
     name: "keys-as-text",
     file: "cluster/store/level/level.ts",
-    find: "new Level(dir, { keyEncoding, ",
-    replace: 'new Level(dir, { keyEncoding: "utf8", ',
+    find: ".repeat(keyBytesMax));",
+    replace: ".repeat(1));",
     why: "LevelDB ignores the end of some long keys",
   },
   {
