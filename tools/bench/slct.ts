@@ -18,7 +18,7 @@ const readyMs = 60_000;
 
 /** The allowed flags: names, addresses, and flags for measuring. Any other flag could change the result. */
 const identityFlags =
-  /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import|expose-gc|no-concurrent-recompilation)$/;
+  /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import|expose-gc)$/;
 const identityVariables = /^SLCT_CALLBACK_(SECRETS|ALLOW)$/;
 
 /** Flags and variables that change a default setting of the node. Durability is such a setting. */
@@ -234,7 +234,8 @@ export class SlctCluster implements Subject<Connection> {
     for (const [id, { pid }] of this.#nodes) {
       const list = (file: string) => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");
       const variables = list("environ").map((one) => one.split("=")[0] ?? "");
-      const found = deviations(list("cmdline"), variables).filter((one) => !this.flags.includes(one));
+      const given = [...this.flags, ...(this.#options.preload?.flags ?? [])].map((one) => one.split("=")[0]);
+      const found = deviations(list("cmdline"), variables).filter((one) => !given.includes(one));
       if (found.length > 0) throw new Error(`node ${id} does not run with the defaults: ${found.join(", ")}`);
     }
   }

@@ -29,10 +29,16 @@ type Add = (name: string, count: number) => void;
 const responseMsMax = 60_000;
 
 /**
- * V8's optimizer removes allocations. In a thread of its own, it falls behind on a busy machine, and the same work then allocates
- * more. Here it works in the main thread, where its progress depends only on the work.
+ * V8's optimizer removes allocations, so the bytes depend on how far it has got. With these flags it works in the main thread,
+ * where a busy machine cannot leave it behind, and it begins so early that it is done when the warm-up ends.
  */
-export const probeFlags = ["--no-concurrent-recompilation", "--import", fileURLToPath(import.meta.url)] as const;
+const optimizerFlags = [
+  "--no-concurrent-recompilation",
+  "--invocation-count-for-maglev=100",
+  "--invocation-count-for-turbofan=500",
+];
+
+export const probeFlags = [...optimizerFlags, "--import", fileURLToPath(import.meta.url)] as const;
 
 export function probeVariables(file: string, detail: Detail): Record<string, string> {
   return { METER_FILE: file, METER_DETAIL: detail };
