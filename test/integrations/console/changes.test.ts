@@ -127,7 +127,7 @@ describe.runIf(needs("chromium"))("the changes of the console", () => {
     await (loss.first?.(page) ?? press(page, loss.confirm));
     await until(() => proxy.lost > 0);
     // The page repeats its request by itself for a while. That time passes at once here.
-    await page.evaluate("{ const { now } = Date; Date.now = () => now() + 60000; }");
+    await page.evaluate("{ const now = performance.now.bind(performance); performance.now = () => now() + 60000; }");
     await see(page, "The outcome is unknown");
     expect(await page.locator("textarea:read-write").count()).toBe(0);
     proxy.loses = undefined;
