@@ -106,7 +106,7 @@ function table(found: ReadonlyMap<WorkloadName, Counts>): string {
 function parseOptions(): Options | undefined {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { only: { type: "string" }, top: { type: "string", default: "0" }, help: { type: "boolean" } },
+    options: { only: { type: "string" }, top: { type: "string", default: "0" }, help: { type: "boolean", short: "h" } },
   });
   if (values.help) return undefined;
   const unknown = positionals.find((name) => !Object.hasOwn(workloads, name));
