@@ -146,7 +146,7 @@ export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeH
     logger,
     storage: opened.snapshots,
     first: firstConfiguration(identity.members),
-    diskFreeBytes: () => health.status().diskFreeBytes,
+    isDiskTight: () => health.isDiskTight,
   });
   const members: Members = new Members({
     context,

@@ -33,10 +33,13 @@ const clearFactor = 1.25;
 const criticalFactor = 0.5;
 /** `freeMin` is at most this share of the disk: a small disk may have less than `freeMin` in all. */
 const sizeShareMax = 0.1;
+/** Below this many times the threshold of `disk_low`, that alarm is near. */
+const tightFactor = 2;
 
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   #free: number | undefined;
+  #isTight = false;
   #checking = false;
   /** The last check failed, and the failure was logged. */
   #failed = false;
@@ -50,6 +53,11 @@ export class DiskSpace {
   /** Undefined before the first check. */
   get freeBytes(): number | undefined {
     return this.#free;
+  }
+
+  /** Whether the alarm `disk_low` is raised or near. False before the first check. */
+  get isTight(): boolean {
+    return this.#isTight;
   }
 
   /** Does nothing while an earlier check waits for the disk. */
@@ -76,6 +84,7 @@ export class DiskSpace {
   #judge({ freeBytes, sizeBytes }: Space): void {
     const { alarms } = this.#options;
     const freeMin = Math.min(this.#options.freeMin, sizeBytes * sizeShareMax);
+    this.#isTight = freeBytes < freeMin * tightFactor;
     for (const [kind, min] of [
       ["disk_low", freeMin],
       ["disk_critical", freeMin * criticalFactor],

@@ -41,12 +41,9 @@ export interface SnapshotsOptions {
   /** The founding members of the cluster. */
   readonly first: Configuration;
   readonly logger: Pick<Logger, "info" | "warn">;
-  /** Returns undefined if the free space is not known. */
-  readonly diskFreeBytes: () => number | undefined;
+  /** On a disk that is nearly low, the log is kept for no member. */
+  readonly isDiskTight: () => boolean;
 }
-
-/** When less than this many times `diskFreeMin` is free, the log is kept for no member: an alarm would be near. */
-const tightFactor = 2;
 
 export class Snapshots {
   readonly backups: Backups;
@@ -123,11 +120,10 @@ export class Snapshots {
 
   /** Compacts the log up to the flushed index, unless members or `others` need more of it. */
   compactLog(others: readonly Need[]): void {
-    const { context, config, log, store, diskFreeBytes } = this.#options;
-    const isTight = (diskFreeBytes() ?? Infinity) < config.diskFreeMin * tightFactor;
+    const { context, config, log, store, isDiskTight } = this.#options;
     const bytesFrom = (index: Index) => log.bytesFrom(index);
     const needs = [...this.#source.needs, ...others];
-    const cutTo = cutIndex(needs, { flushedIndex: store.flushedIndex, isTight, bytesFrom });
+    const cutTo = cutIndex(needs, { flushedIndex: store.flushedIndex, isTight: isDiskTight(), bytesFrom });
     this.#compacting ??= log
       .compact(cutTo, config.logTailBytes)
       .catch((error: unknown) => context.onFatal(error))

@@ -50,6 +50,18 @@ function open({ ticksEveryMs = tickMs, others = [] }: { ticksEveryMs?: number; o
 }
 
 describe("free space", () => {
+  it.each([
+    [51_200, 1024, false],
+    [51_200, 1023, true],
+    [256, 200, false],
+    [256, 51, true],
+  ])("on a disk of %i MiB with %i MiB free, the alarm is near: %s", async (size, free, isTight) => {
+    const { time, world, health } = open();
+    Object.assign(world, { size: size * mebibyte, free: free * mebibyte });
+    await time.pass(1000);
+    expect(health.isDiskTight).toBe(isTight);
+  });
+
   it("below the minimum raises an alarm within a second, until there is a quarter more than the minimum", async () => {
     const { time, world, health, kinds, lines } = open();
     await time.pass(1000);
