@@ -167,7 +167,7 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
   "slct member add": [
     machines,
     needsAdmin,
-    "The leader sends the records as a snapshot. Meanwhile it keeps up to 1 GiB of log for the member, or the size of the snapshot if that is larger. The member may need a second snapshot if it makes no progress for a minute, if the leader changes, or if the leader has less than twice --disk-free-min free.",
+    "The leader sends the records as a snapshot. Meanwhile it keeps up to 1 GiB of log for the member, or the size of the snapshot if that is larger. The member may need a second snapshot if it makes no progress for a minute, if the leader changes, or if the leader has less than twice the free space at which it raises disk_low.",
   ],
   "slct member move": [needsAdmin],
   "slct member rm": [needsAdmin],

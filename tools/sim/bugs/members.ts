@@ -28,8 +28,8 @@ export const memberBugs: readonly Bug[] = [
   {
     name: "log-cut-beyond-records",
     file: "cluster/snapshots/snapshots.ts",
-    find: "{ flushedIndex: store.flushedIndex, isTight,",
-    replace: "{ flushedIndex: store.appliedIndex, isTight,",
+    find: "{ flushedIndex: store.flushedIndex, isTight:",
+    replace: "{ flushedIndex: store.appliedIndex, isTight:",
     why: "the log is compacted beyond the records on disk (Redis-Raft #43)",
   },
   {
