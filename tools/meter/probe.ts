@@ -38,7 +38,13 @@ const optimizerFlags = [
   "--invocation-count-for-turbofan=500",
 ];
 
-export const probeFlags = [...optimizerFlags, "--import", fileURLToPath(import.meta.url)] as const;
+/**
+ * A full collection discards optimized code that refers to dead objects, and the workload that happens to come next would pay
+ * 8 MB for the compiler. With these flags V8 starts one only to free many buffers, and never by the clock.
+ */
+const heapFlags = ["--initial-old-space-size=2000", "--no-memory-reducer"];
+
+export const probeFlags = [...optimizerFlags, ...heapFlags, "--import", fileURLToPath(import.meta.url)] as const;
 
 export function probeVariables(file: string, detail: Detail): Record<string, string> {
   return { METER_FILE: file, METER_DETAIL: detail };
