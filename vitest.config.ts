@@ -1,8 +1,8 @@
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
-import { cpuReporter } from "./test/cpu-report.js";
-import { LongFilesFirst } from "./test/long-files.js";
-import { globsOf, tiers } from "./test/tiers.js";
+import { cpuReporter } from "./test/cpu-report.ts";
+import { LongFilesFirst } from "./test/long-files.ts";
+import { globsOf, tiers } from "./test/tiers.ts";
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {

@@ -3,20 +3,20 @@
  *
  * tools/reference/openapi/ generates that file from these types, their comments, and the rows of the routes.
  */
-import type { HealthOut } from "../protocol/health.js";
-import type * as holds from "../protocol/http/holds.js";
-import type * as requests from "../protocol/http/requests.js";
-import type * as runRequests from "../protocol/http/run-requests.js";
-import type * as responses from "../protocol/http/responses.js";
-import type * as config from "../protocol/http/config.js";
-import type { DefinitionsOut } from "../protocol/definitions.js";
-import type { LimitsOut } from "../protocol/limits.js";
-import type { SignInOut } from "../protocol/http/sign-in.js";
-import type * as inspection from "../protocol/http/inspection.js";
-import type * as values from "../protocol/large-values.js";
-import type * as queries from "../protocol/http/queries.js";
-import type * as runs from "../protocol/http/runs.js";
-import type { StreamOut } from "../runs/format/values/streams.js";
+import type { HealthOut } from "../protocol/health.ts";
+import type * as holds from "../protocol/http/holds.ts";
+import type * as requests from "../protocol/http/requests.ts";
+import type * as runRequests from "../protocol/http/run-requests.ts";
+import type * as responses from "../protocol/http/responses.ts";
+import type * as config from "../protocol/http/config.ts";
+import type { DefinitionsOut } from "../protocol/definitions.ts";
+import type { LimitsOut } from "../protocol/limits.ts";
+import type { SignInOut } from "../protocol/http/sign-in.ts";
+import type * as inspection from "../protocol/http/inspection.ts";
+import type * as values from "../protocol/large-values.ts";
+import type * as queries from "../protocol/http/queries.ts";
+import type * as runs from "../protocol/http/runs.ts";
+import type { StreamOut } from "../runs/format/values/streams.ts";
 import generated from "./openapi.json" with { type: "json" };
 
 /** A JSON schema, with the keywords that describe its structure. */

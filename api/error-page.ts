@@ -1,8 +1,8 @@
 /**
  * `/problems/{code}`: the page to which the `type` of an error leads. Nodes and hosts serve it without a token.
  */
-import { errorCodes, SlctError } from "../protocol/errors.js";
-import { problems } from "./error-table.js";
+import { errorCodes, SlctError } from "../protocol/errors.ts";
+import { problems } from "./error-table.ts";
 
 export const errorPageRoute = "/problems/:code";
 export const errorPageType = "text/plain; charset=utf-8";

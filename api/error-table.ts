@@ -1,7 +1,7 @@
 /**
  * The status and the title of each error code, and its explanation for error-page.ts and docs/api/errors.md.
  */
-import type { ErrorCode } from "../protocol/errors.js";
+import type { ErrorCode } from "../protocol/errors.ts";
 
 interface Problem {
   readonly status: number;

@@ -2,9 +2,9 @@
  * The requests of a batch. Each goes through the handler of its route, so it has the checks, the rights and the limits
  * of a request from outside.
  */
-import { reportUnknown, type Exchange, type Handler, type Inner } from "./exchange.js";
-import { parseQuery } from "./wire/query.js";
-import { refuse } from "./wire/values.js";
+import { reportUnknown, type Exchange, type Handler, type Inner } from "./exchange.ts";
+import { parseQuery } from "./wire/query.ts";
+import { refuse } from "./wire/values.ts";
 
 /** The routes that a batch takes, by method and path, such as `PUT /state/:id`. */
 export type InnerRoutes = readonly string[];

@@ -1,11 +1,11 @@
 /**
  * What the API writes to the log of the node: changes made with tokens, and errors of its own.
  */
-import { SlctError, type ErrorCode } from "../protocol/errors.js";
-import { InvariantError } from "../protocol/frozen/invariant.js";
-import { addressOf } from "./wire/addresses.js";
-import type { Api, Exchange, Reply } from "./exchange.js";
-import { HttpRefusal } from "./problem.js";
+import { SlctError, type ErrorCode } from "../protocol/errors.ts";
+import { InvariantError } from "../protocol/frozen/invariant.ts";
+import { addressOf } from "./wire/addresses.ts";
+import type { Api, Exchange, Reply } from "./exchange.ts";
+import { HttpRefusal } from "./problem.ts";
 
 /** One line for each change that somebody has made with a token. */
 export function audit({ api, caller, req }: Exchange, { headers, changed }: Reply): void {

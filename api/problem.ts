@@ -1,13 +1,13 @@
 /**
  * Errors as RFC 9457 problem documents. Clients see only `internal` of an error that is not a {@link SlctError}.
  */
-import { SlctError, type ErrorCode } from "../protocol/errors.js";
-import type { Refusal } from "../select/outcome.js";
-import type { Result } from "../select/types.js";
-import type { ProblemOut } from "../protocol/http/responses.js";
-import { problems } from "./error-table.js";
-import { joinChunks } from "./wire/json/writer.js";
-import { resultChunks } from "./wire/responses.js";
+import { SlctError, type ErrorCode } from "../protocol/errors.ts";
+import type { Refusal } from "../select/outcome.ts";
+import type { Result } from "../select/types.ts";
+import type { ProblemOut } from "../protocol/http/responses.ts";
+import { problems } from "./error-table.ts";
+import { joinChunks } from "./wire/json/writer.ts";
+import { resultChunks } from "./wire/responses.ts";
 
 /** The detail of an error that holds a {@link Result} of the engine instead of JSON. */
 const resultField = "Result";

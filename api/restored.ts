@@ -5,9 +5,9 @@
  * creation differs, and so do the readers of a stream. So a restored cluster shows them a time that is later by a fraction of
  * a millisecond, and they drop what they remember. The records, and all other responses, keep the true time.
  */
-import type { Restore } from "../select/restore.js";
-import type { StateDelivery } from "../select/outcome.js";
-import { isWorkflowRun } from "../select/states/run-state.js";
+import type { Restore } from "../select/restore.ts";
+import type { StateDelivery } from "../select/outcome.ts";
+import { isWorkflowRun } from "../select/states/run-state.ts";
 
 /** A double as large as a time in milliseconds has 12 bits left for a fraction. */
 const fractions = 4096;

@@ -1,14 +1,14 @@
 /**
  * All routes of the API. The files of routes/ have one row for each.
  */
-import { batchRoutes } from "./routes/batches.js";
-import { channelRoutes } from "./routes/channels.js";
-import { clusterRoutes } from "./routes/cluster.js";
-import { inspectionRoutes } from "./routes/inspection.js";
-import { routesOf, type Route, type Rows } from "./routes/route.js";
-import { runRoutes } from "./routes/runs.js";
-import { stateRoutes } from "./routes/states.js";
-import { workerRoutes } from "./routes/workers.js";
+import { batchRoutes } from "./routes/batches.ts";
+import { channelRoutes } from "./routes/channels.ts";
+import { clusterRoutes } from "./routes/cluster.ts";
+import { inspectionRoutes } from "./routes/inspection.ts";
+import { routesOf, type Route, type Rows } from "./routes/route.ts";
+import { runRoutes } from "./routes/runs.ts";
+import { stateRoutes } from "./routes/states.ts";
+import { workerRoutes } from "./routes/workers.ts";
 
 /** In the order of the manual. */
 export const rows: Rows = {

@@ -1,9 +1,9 @@
 /**
  * The configuration of a node. src/node/config/config.ts parses and checks it.
  */
-import type { SettingKey } from "../protocol/http/config.js";
-import type { NodeId, Address, RaftOptions } from "../raft/types.js";
-import type { Settings } from "../select/types.js";
+import type { SettingKey } from "../protocol/http/config.ts";
+import type { NodeId, Address, RaftOptions } from "../raft/types.ts";
+import type { Settings } from "../select/types.ts";
 
 export interface NodeConfig {
   readonly id: NodeId;

@@ -2,9 +2,9 @@
  * What the members of a cluster say to each other, and the links that carry it. Production: peers/. The simulator has a network of
  * its own.
  */
-import type { Address, Index, Message, NodeId, Role, Term } from "../raft/types.js";
-import type { ErrorCode } from "../protocol/errors.js";
-import type { WorkerHeartbeat } from "../protocol/http/worker-heartbeat.js";
+import type { Address, Index, Message, NodeId, Role, Term } from "../raft/types.ts";
+import type { ErrorCode } from "../protocol/errors.ts";
+import type { WorkerHeartbeat } from "../protocol/http/worker-heartbeat.ts";
 
 /**
  * Links to the other members. `send` never waits and never throws. If a link is down or its queue is full, the frame is lost: Raft repeats

@@ -5,7 +5,7 @@
  */
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
-import { SideProcess } from "./side-process.js";
+import { SideProcess } from "./side-process.ts";
 
 /** Names that may wait for the system. Further ones fail at once. The first 32 are resolved at the same time. */
 const namesMax = 256;

@@ -1,11 +1,11 @@
 /**
  * What the rooms of a node ask of the replica that holds them.
  */
-import type { Command } from "../select/command.js";
-import type { ResponseOf } from "../select/outcome.js";
-import type { Environment } from "./environment.js";
-import type { Peers } from "./links.js";
-import type { Committed } from "./node.js";
+import type { Command } from "../select/command.ts";
+import type { ResponseOf } from "../select/outcome.ts";
+import type { Environment } from "./environment.ts";
+import type { Peers } from "./links.ts";
+import type { Committed } from "./node.ts";
 
 export interface ReplicaContext {
   readonly environment: Environment;

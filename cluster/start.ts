@@ -7,13 +7,13 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { VersionedMachine } from "../migrations/machine.js";
-import { invariant } from "../protocol/frozen/invariant.js";
-import type { NodeHooks, OpenLinks } from "./assemble.js";
-import type { DirectoryLocation } from "./backup/claim.js";
-import type { NodeConfig } from "./config.js";
-import { handOverName } from "./disk/directory.js";
-import { EventsFile } from "./disk/events-file.js";
+import { VersionedMachine } from "../migrations/machine.ts";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import type { NodeHooks, OpenLinks } from "./assemble.ts";
+import type { DirectoryLocation } from "./backup/claim.ts";
+import type { NodeConfig } from "./config.ts";
+import { handOverName } from "./disk/directory.ts";
+import { EventsFile } from "./disk/events-file.ts";
 import {
   checkFinished,
   correctAddresses,
@@ -22,24 +22,24 @@ import {
   openIdentity,
   readIdentity,
   type Identity,
-} from "./disk/identity.js";
-import { Instances, strangerText } from "./disk/instances.js";
-import { foreignOwnerText } from "./disk/owner.js";
-import { Refusals } from "./disk/refusals.js";
-import { spaceOf } from "./health/disk-space.js";
-import { SegmentLog } from "./log/segment-log.js";
-import { firstConfiguration, readConfiguration } from "./members/configuration.js";
-import { removedText } from "./members/members.js";
-import { contradictionOf, hasAddress, type KnownMembers } from "./members/start-check.js";
-import { openPeers } from "./peers/mesh.js";
-import { Replica } from "./replica.js";
-import { RestartingNode } from "./restarting-node.js";
-import { LevelIncoming } from "./snapshots/incoming.js";
-import { intendInstall } from "./snapshots/install.js";
-import { openStore, reportDamage } from "./snapshots/open-store.js";
-import type { SnapshotStorage } from "./snapshots/snapshots.js";
-import type { LevelStore } from "./store/level-store.js";
-import { loadIndexes } from "./store/load-indexes.js";
+} from "./disk/identity.ts";
+import { Instances, strangerText } from "./disk/instances.ts";
+import { foreignOwnerText } from "./disk/owner.ts";
+import { Refusals } from "./disk/refusals.ts";
+import { spaceOf } from "./health/disk-space.ts";
+import { SegmentLog } from "./log/segment-log.ts";
+import { firstConfiguration, readConfiguration } from "./members/configuration.ts";
+import { removedText } from "./members/members.ts";
+import { contradictionOf, hasAddress, type KnownMembers } from "./members/start-check.ts";
+import { openPeers } from "./peers/mesh.ts";
+import { Replica } from "./replica.ts";
+import { RestartingNode } from "./restarting-node.ts";
+import { LevelIncoming } from "./snapshots/incoming.ts";
+import { intendInstall } from "./snapshots/install.ts";
+import { openStore, reportDamage } from "./snapshots/open-store.ts";
+import type { SnapshotStorage } from "./snapshots/snapshots.ts";
+import type { LevelStore } from "./store/level-store.ts";
+import { loadIndexes } from "./store/load-indexes.ts";
 
 /** The configuration does not fit the data directory: starting again changes nothing. */
 export class StartError extends Error {

@@ -1,5 +1,5 @@
 /** Keyboard shortcuts. */
-import { question } from "./parts/dialog.js";
+import { question } from "./parts/dialog.tsx";
 
 export const menu = [
   { view: "runs", title: "Runs", key: "r" },

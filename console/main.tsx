@@ -1,32 +1,32 @@
 /** The frame of the console: the side bar, the state of the connection, and the view that the address names. */
 import { render, type ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/hooks";
-import { holdText } from "../protocol/http/holds.js";
-import type { TokenOut } from "../protocol/http/inspection.js";
-import { pace, refresh, useLive, type Get } from "./data/live.js";
-import { route } from "./data/route.js";
-import { client, logIndex, needsSignIn, rights, scopes, signIn } from "./data/session.js";
-import { Summary, useNewSummary, useSummary } from "./data/summary.js";
-import { menu, onKey, showKeys } from "./keys.js";
-import { Overlay, question } from "./parts/dialog.js";
-import { Find } from "./parts/find.js";
-import { Icon } from "./parts/icon.js";
-import { Button, Head, Progress, Switch } from "./parts/page.js";
-import { moment, now, number } from "./parts/time.js";
-import { RunView } from "./run/page.js";
-import { ChannelView } from "./views/channel.js";
-import { Channels } from "./views/channels.js";
-import { SignIn } from "./views/doors.js";
-import { WhoWaits } from "./views/graph.js";
-import { Limits, LimitView } from "./views/limits.js";
-import { Overview, sentence } from "./views/overview.js";
-import { Playground } from "./views/playground.js";
-import { ScheduleDetail, Schedules } from "./views/schedules.js";
-import { StateView } from "./views/state.js";
-import { States } from "./views/states.js";
-import { Runs } from "./views/runs.js";
-import { Timers } from "./views/timers.js";
-import { Workers } from "./views/workers.js";
+import { holdText } from "../protocol/http/holds.ts";
+import type { TokenOut } from "../protocol/http/inspection.ts";
+import { pace, refresh, useLive, type Get } from "./data/live.ts";
+import { route } from "./data/route.ts";
+import { client, logIndex, needsSignIn, rights, scopes, signIn } from "./data/session.ts";
+import { Summary, useNewSummary, useSummary } from "./data/summary.ts";
+import { menu, onKey, showKeys } from "./keys.tsx";
+import { Overlay, question } from "./parts/dialog.tsx";
+import { Find } from "./parts/find.tsx";
+import { Icon } from "./parts/icon.tsx";
+import { Button, Head, Progress, Switch } from "./parts/page.tsx";
+import { moment, now, number } from "./parts/time.tsx";
+import { RunView } from "./run/page.tsx";
+import { ChannelView } from "./views/channel.tsx";
+import { Channels } from "./views/channels.tsx";
+import { SignIn } from "./views/doors.tsx";
+import { WhoWaits } from "./views/graph.tsx";
+import { Limits, LimitView } from "./views/limits.tsx";
+import { Overview, sentence } from "./views/overview.tsx";
+import { Playground } from "./views/playground.tsx";
+import { ScheduleDetail, Schedules } from "./views/schedules.tsx";
+import { StateView } from "./views/state.tsx";
+import { States } from "./views/states.tsx";
+import { Runs } from "./views/runs.tsx";
+import { Timers } from "./views/timers.tsx";
+import { Workers } from "./views/workers.tsx";
 
 const views = new Map<string, ComponentType<{ name: string }>>([
   ["runs", Runs],

@@ -4,7 +4,7 @@
 import { readFile } from "node:fs/promises";
 import type { StateOut } from "slct/client";
 import { replay, workflow } from "slct/sdk";
-import { order } from "./order.js";
+import { order } from "./order.ts";
 
 export async function trace(file: string): Promise<string[]> {
   const { trace, mismatch, error } = await replay(order, JSON.parse(await readFile(file, "utf8")) as StateOut);

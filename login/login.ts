@@ -5,7 +5,7 @@
  * the issuer.
  */
 import * as oauth from "oauth4webapi";
-import { discover, IssuerAway, quoted, requestOptions } from "./issuer.js";
+import { discover, IssuerAway, quoted, requestOptions } from "./issuer.ts";
 
 export interface Registration {
   readonly issuer: string;

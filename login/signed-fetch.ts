@@ -1,9 +1,9 @@
 /**
  * Sends the requests of a client with the ID token of a person, and renews that token when it is due or refused.
  */
-import { SlctError } from "../sdk/values/errors.js";
-import { IssuerAway } from "./issuer.js";
-import { renew, SignInNeeded, type Login } from "./login.js";
+import { SlctError } from "../sdk/values/errors.ts";
+import { IssuerAway } from "./issuer.ts";
+import { renew, SignInNeeded, type Login } from "./login.ts";
 
 export interface LoginStore {
   /** Undefined after a sign-out. */

@@ -1,7 +1,7 @@
 /**
  * Keeps newer alarms and fields of a status from members of 0.5.0, which close the link when they meet an unknown one.
  */
-import type { NodeStatus } from "../cluster/links.js";
+import type { NodeStatus } from "../cluster/links.ts";
 
 const kindsOfVersion4: ReadonlySet<string> = new Set([
   ...["disk_low", "disk_critical", "state_mismatch", "store_damaged", "clock_skew"],

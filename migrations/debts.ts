@@ -8,17 +8,17 @@
  * - Workers up to 0.3.0 have not set that label, and those of 0.4.0 had no room for it next to 16 others. No engine knows
  *   that such a run owes. Its retry disarms the removal.
  */
-import { labelsMax, markLabel } from "../protocol/labels.js";
-import { isDoneData } from "../runs/format/format.js";
-import { compensatingText, owedBy } from "../runs/format/repairs/owed.js";
-import type { Command } from "../select/command.js";
-import { keys } from "../select/keys.js";
-import { dataOf } from "../select/states/data.js";
-import { owes } from "../select/states/debt.js";
-import type { Deadline } from "../select/timers/timer.js";
-import type { State } from "../select/types.js";
-import type { View } from "../select/view.js";
-import { frozenVersion, versionIn } from "./version.js";
+import { labelsMax, markLabel } from "../protocol/labels.ts";
+import { isDoneData } from "../runs/format/format.ts";
+import { compensatingText, owedBy } from "../runs/format/repairs/owed.ts";
+import type { Command } from "../select/command.ts";
+import { keys } from "../select/keys.ts";
+import { dataOf } from "../select/states/data.ts";
+import { owes } from "../select/states/debt.ts";
+import type { Deadline } from "../select/timers/timer.ts";
+import type { State } from "../select/types.ts";
+import type { View } from "../select/view.ts";
+import { frozenVersion, versionIn } from "./version.ts";
 
 type Records = Pick<View, "get">;
 

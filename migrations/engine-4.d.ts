@@ -1,10 +1,10 @@
 /**
  * The types of engine-4.js, in the terms of today's engine. Entries and records have only gained optional fields since.
  */
-import type { Store } from "../cluster/storage.js";
-import type { CommandOf } from "../select/command.js";
-import type { Engine } from "../select/machine.js";
-import type { View } from "../select/view.js";
+import type { Store } from "../cluster/storage.ts";
+import type { CommandOf } from "../select/command.ts";
+import type { Engine } from "../select/machine.ts";
+import type { View } from "../select/view.ts";
 
 export type FrozenEngine = Omit<Engine, "holds">;
 

@@ -4,17 +4,17 @@
  *
  * An old entry needs the exact old rules: lock tokens depend on how many sequence numbers the entries before have drawn.
  */
-import type { Entry } from "../select/command.js";
-import { compareKeys, keys } from "../select/keys.js";
-import { readHolds } from "../select/leases/holds.js";
-import type { Hold, PendingRecord } from "../select/leases/pending.js";
-import { Machine, type Engine } from "../select/machine.js";
-import type { Applied } from "../select/outcome.js";
-import { writeChanges, type Steps } from "../select/txn.js";
-import type { Demand, StateId } from "../select/types.js";
-import type { Changes, View } from "../select/view.js";
+import type { Entry } from "../select/command.ts";
+import { compareKeys, keys } from "../select/keys.ts";
+import { readHolds } from "../select/leases/holds.ts";
+import type { Hold, PendingRecord } from "../select/leases/pending.ts";
+import { Machine, type Engine } from "../select/machine.ts";
+import type { Applied } from "../select/outcome.ts";
+import { writeChanges, type Steps } from "../select/txn.ts";
+import type { Demand, StateId } from "../select/types.ts";
+import type { Changes, View } from "../select/view.ts";
 import { Machine as FrozenMachine, type FrozenEngine } from "./engine-4.js";
-import { frozenVersion, versionIn } from "./version.js";
+import { frozenVersion, versionIn } from "./version.ts";
 
 export class VersionedMachine implements Engine {
   readonly #view: View;

@@ -1,7 +1,7 @@
 /**
  * What a node says when it meets a member that knows no cluster version that is still served.
  */
-import { oldestVersion } from "../protocol/frozen/versions.js";
+import { oldestVersion } from "../protocol/frozen/versions.ts";
 
 export function oldMemberText(member: string): string {
   return (

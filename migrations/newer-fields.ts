@@ -2,10 +2,10 @@
  * Refuses the fields of a write that the frozen engine would drop with harm: nobody would settle the receipt of a send, and
  * a returned value would be lost. It may ignore `seen`, `mute`, `unread` and `group`, and then keeps its own rules.
  */
-import { SlctError } from "../protocol/errors.js";
-import { selectsOf, type PatchCommand, type PutCommand } from "../select/command.js";
-import { receiptsIn } from "../select/handover/receipts.js";
-import { frozenVersion } from "./version.js";
+import { SlctError } from "../protocol/errors.ts";
+import { selectsOf, type PatchCommand, type PutCommand } from "../select/command.ts";
+import { receiptsIn } from "../select/handover/receipts.ts";
+import { frozenVersion } from "./version.ts";
 
 /** @throws SlctError `not_ready` */
 export function refuseNewerFields(command: PutCommand | PatchCommand, clusterVersion: number): void {

@@ -1,10 +1,10 @@
 /**
  * Reads the cluster version of any records.
  */
-import { oldestVersion } from "../protocol/frozen/versions.js";
-import { keys } from "../select/keys.js";
-import type { Meta } from "../select/types.js";
-import type { View } from "../select/view.js";
+import { oldestVersion } from "../protocol/frozen/versions.ts";
+import { keys } from "../select/keys.ts";
+import type { Meta } from "../select/types.ts";
+import type { View } from "../select/view.ts";
 
 /** Release 0.1.0 stores no version. Records without settings count as this version too, so that every release opens them. */
 export const firstVersion = 1;

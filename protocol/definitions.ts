@@ -2,15 +2,15 @@
  * What the cluster knows of a workflow or an activity: its timeout, its priority and its limits. Workers declare such a
  * definition, and a start without code reads it. All definitions of one type are in one state.
  */
-import type { Json } from "./http/responses.js";
-import { isForm, plainView } from "./forms.js";
-import { isOpaque } from "./large-values.js";
-import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
-import { countMax, parseBound } from "./limits.js";
-import { namespaceOf, partOf } from "./frozen/names.js";
-import { replacedIn } from "./names.js";
-import type { RunNeed } from "./http/requests.js";
-import { isOlder } from "./serves.js";
+import type { Json } from "./http/responses.ts";
+import { isForm, plainView } from "./forms.ts";
+import { isOpaque } from "./large-values.ts";
+import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.ts";
+import { countMax, parseBound } from "./limits.ts";
+import { namespaceOf, partOf } from "./frozen/names.ts";
+import { replacedIn } from "./names.ts";
+import type { RunNeed } from "./http/requests.ts";
+import { isOlder } from "./serves.ts";
 
 /** One version of a workflow, or one activity of a queue. */
 export interface DefinitionOut {

@@ -4,7 +4,7 @@
  * An envelope (runs/format/run.ts) hides a whole record. These forms hide only the user's part, so nodes and hosts can still work with the run
  * or the message around it.
  */
-import type { Json } from "./http/responses.js";
+import type { Json } from "./http/responses.ts";
 
 /**
  * The mark of an encoded value has the form of the key of a large value, but no store has this key.

@@ -4,7 +4,7 @@
  * The reader copies the text, but writes 0 for each value that is not on the way to one of the fields. So lists keep
  * their lengths.
  */
-import type { Json } from "./http/responses.js";
+import type { Json } from "./http/responses.ts";
 
 /** The copy may have this many bytes. */
 const keptMax = 4 * 1024 * 1024;

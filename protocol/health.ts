@@ -1,5 +1,5 @@
 /** Decides whether a cluster is healthy. `slct status` and the console both show this. */
-import type { ClusterOut, NodeOut } from "./http/responses.js";
+import type { ClusterOut, NodeOut } from "./http/responses.ts";
 
 /** Members report once a second, so under load a healthy one seems to be thousands of entries behind. */
 const lagEntriesMax = 100_000;

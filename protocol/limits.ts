@@ -4,9 +4,9 @@
  * A limit of a definition has a rule, which is a limit of the engine.
  * The names that the engine uses are in frozen/limits.ts. The design: docs/decisions/039-admission.md.
  */
-import type { BoundOut, LimitTraitOut } from "./http/responses.js";
-import { parseDuration } from "./duration.js";
-import { keyPart, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
+import type { BoundOut, LimitTraitOut } from "./http/responses.ts";
+import { parseDuration } from "./duration.ts";
+import { keyPart, type Bound, type LimitKind, type LimitName } from "./frozen/limits.ts";
 
 export const limitKinds: readonly LimitKind[] = ["concurrency", "rate"];
 

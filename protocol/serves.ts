@@ -2,8 +2,8 @@
  * What a worker says that it can run, with each poll: the versions of a workflow, or the activities of a queue. The
  * list only explains why a run waits. The service delivers runs without looking at it.
  */
-import { typeOf } from "./names.js";
-import type { WorkerOut } from "./http/runs.js";
+import { typeOf } from "./names.ts";
+import type { WorkerOut } from "./http/runs.ts";
 
 /** The parameter `serves` has at most this many characters. */
 export const servesLengthMax = 1024;

@@ -5,8 +5,8 @@
  * before is in force again. Source: dissertation 4.1.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import type { Configuration, Entry, Index, Member, NodeId } from "./types.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import type { Configuration, Entry, Index, Member, NodeId } from "./types.ts";
 
 export const membersMax = 64;
 /** IDs of removed members in one configuration. */

@@ -4,11 +4,11 @@
  * No decisions here. Roles change in roles.ts, votes are cast in election.ts, entries move in replication.ts.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import { RaftLog } from "./log.js";
-import type { Progress } from "./progress.js";
-import { quorumReached } from "./quorum.js";
-import type { Entry, Index, Message, NodeId, RaftOptions, ReadState, Ready, Role, Term } from "./types.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import { RaftLog } from "./log.ts";
+import type { Progress } from "./progress.ts";
+import { quorumReached } from "./quorum.ts";
+import type { Entry, Index, Message, NodeId, RaftOptions, ReadState, Ready, Role, Term } from "./types.ts";
 
 export interface Core {
   readonly options: RaftOptions;

@@ -4,10 +4,10 @@
  * Source: dissertation 3.4, 3.6.1, 6.2 (quorum check), 9.6 (PreVote), 4.2.3 (a live leader is not disturbed).
  */
 
-import { reachedByQuorum, reply, send, sendAfterPersist, votersNow, type Core } from "./core.js";
-import { voteResult } from "./quorum.js";
-import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from "./roles.js";
-import type { Message, NodeId } from "./types.js";
+import { reachedByQuorum, reply, send, sendAfterPersist, votersNow, type Core } from "./core.ts";
+import { voteResult } from "./quorum.ts";
+import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from "./roles.ts";
+import type { Message, NodeId } from "./types.ts";
 
 type RequestVote = Extract<Message, { type: "RequestVote" }>;
 type RequestVoteResponse = Extract<Message, { type: "RequestVoteResponse" }>;

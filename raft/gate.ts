@@ -4,15 +4,15 @@
  * Source: dissertation 3.3, 4.2.3 (whose messages to ignore), 9.6.
  */
 
-import { invariant, unreachable } from "../protocol/frozen/invariant.js";
-import { reply, type Core } from "./core.js";
-import { campaign, isSticky, onRequestVote, onRequestVoteResponse } from "./election.js";
-import { onHeartbeat } from "./heartbeat.js";
-import { isWellFormed } from "./message.js";
-import { onAppendEntries, onAppendEntriesResponse, onHeartbeatResponse } from "./replication.js";
-import { onReadIndex, onReadIndexResponse } from "./reads.js";
-import { becomeFollower } from "./roles.js";
-import type { Message, NodeId } from "./types.js";
+import { invariant, unreachable } from "../protocol/frozen/invariant.ts";
+import { reply, type Core } from "./core.ts";
+import { campaign, isSticky, onRequestVote, onRequestVoteResponse } from "./election.ts";
+import { onHeartbeat } from "./heartbeat.ts";
+import { isWellFormed } from "./message.ts";
+import { onAppendEntries, onAppendEntriesResponse, onHeartbeatResponse } from "./replication.ts";
+import { onReadIndex, onReadIndexResponse } from "./reads.ts";
+import { becomeFollower } from "./roles.ts";
+import type { Message, NodeId } from "./types.ts";
 
 /** @throws InvariantError when the message proves that the cluster is broken (two leaders, a committed entry denied) */
 export function receive(core: Core, message: Message): void {

@@ -5,8 +5,8 @@
  * The reaction to an answered heartbeat is in replication.ts and reads.ts. Source: dissertation 3.4, 6.4.
  */
 
-import { reply, send, type Core } from "./core.js";
-import type { Message } from "./types.js";
+import { reply, send, type Core } from "./core.ts";
+import type { Message } from "./types.ts";
 
 /** @param context the read round to confirm, 0 for none */
 export function sendHeartbeats(core: Core, context: number): void {

@@ -6,9 +6,9 @@
  * is passed on. Source: dissertation 3.5, 10.2.1.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import { Configurations } from "./configuration.js";
-import type { Configuration, ConflictHint, Entry, Index, LogReader, Term } from "./types.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import { Configurations } from "./configuration.ts";
+import type { Configuration, ConflictHint, Entry, Index, LogReader, Term } from "./types.ts";
 
 /** Bytes per read while the log is searched for configurations. */
 const scanBytesMax = 4 * 1024 * 1024;

@@ -7,12 +7,12 @@
  * are learners until they have caught up (4.2.1).
  */
 
-import { encodeConfiguration, membersMax, removedMax } from "./configuration.js";
-import type { Core } from "./core.js";
-import { releaseConfirmed } from "./reads.js";
-import { advanceCommitIndex } from "./replication.js";
-import { followMembers } from "./roles.js";
-import type { Configuration, MemberChange, MemberChanged, NodeId, Term } from "./types.js";
+import { encodeConfiguration, membersMax, removedMax } from "./configuration.ts";
+import type { Core } from "./core.ts";
+import { releaseConfirmed } from "./reads.ts";
+import { advanceCommitIndex } from "./replication.ts";
+import { followMembers } from "./roles.ts";
+import type { Configuration, MemberChange, MemberChanged, NodeId, Term } from "./types.ts";
 
 /** How many committed entries a learner may lack when it becomes a voter. */
 export const promoteLagMax = 4096;

@@ -3,8 +3,8 @@
  * simulator, and nodes without a disk.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import type { Entry, Index, LogReader, Term } from "./types.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import type { Entry, Index, LogReader, Term } from "./types.ts";
 
 export class MemoryLog implements LogReader {
   #entries: Entry[] = [];

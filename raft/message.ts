@@ -4,8 +4,8 @@
  * Malformed messages are counted and never fatal: a broken peer must not stop a healthy node.
  */
 
-import { decodeConfiguration } from "./configuration.js";
-import type { Entry, Message, NodeId } from "./types.js";
+import { decodeConfiguration } from "./configuration.ts";
+import type { Entry, Message, NodeId } from "./types.ts";
 
 /** @param id this node */
 export function isWellFormed(message: Message, id: NodeId): boolean {

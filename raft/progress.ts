@@ -9,7 +9,7 @@
  * Source: dissertation 3.5, 5, 10.2.
  */
 
-import type { Entry, Index, NodeId } from "./types.js";
+import type { Entry, Index, NodeId } from "./types.ts";
 
 export interface Progress {
   readonly id: NodeId;

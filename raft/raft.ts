@@ -6,18 +6,18 @@
  * Practice, chapters 3, 4, 5, 6.4, 9.6, 10.2.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import { newCore, newOutbox, send, sendAfterPersist, type Core } from "./core.js";
-import { campaign, countOwnVote, stopped, tickElection, tickQuorumCheck } from "./election.js";
-import { receive } from "./gate.js";
-import { sendHeartbeats } from "./heartbeat.js";
-import { changeMembers } from "./membership.js";
-import { becomeProbe } from "./progress.js";
-import { askRead, expireReads, openRound, startRound } from "./reads.js";
-import { advanceCommitIndex, replicate } from "./replication.js";
-import { onInstallSnapshot, snapshotFailed } from "./snapshot.js";
-import { statusOf } from "./status.js";
-import { tickTransfer, transferTo } from "./transfer.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import { newCore, newOutbox, send, sendAfterPersist, type Core } from "./core.ts";
+import { campaign, countOwnVote, stopped, tickElection, tickQuorumCheck } from "./election.ts";
+import { receive } from "./gate.ts";
+import { sendHeartbeats } from "./heartbeat.ts";
+import { changeMembers } from "./membership.ts";
+import { becomeProbe } from "./progress.ts";
+import { askRead, expireReads, openRound, startRound } from "./reads.ts";
+import { advanceCommitIndex, replicate } from "./replication.ts";
+import { onInstallSnapshot, snapshotFailed } from "./snapshot.ts";
+import { statusOf } from "./status.ts";
+import { tickTransfer, transferTo } from "./transfer.ts";
 import type {
   Configuration,
   HardState,
@@ -34,7 +34,7 @@ import type {
   Role,
   Term,
   TransferBegun,
-} from "./types.js";
+} from "./types.ts";
 
 /** Limits the bytes of committed entries in one Ready, but not to less than one entry, so that a turn stays short. */
 const committedBytesMax = 4 * 1024 * 1024;

@@ -10,10 +10,10 @@
  * round.
  */
 
-import { reachedByQuorum, send, votersNow, type Core } from "./core.js";
-import { sendHeartbeats } from "./heartbeat.js";
-import { quorumSize } from "./quorum.js";
-import type { Index, Message, NodeId } from "./types.js";
+import { reachedByQuorum, send, votersNow, type Core } from "./core.ts";
+import { sendHeartbeats } from "./heartbeat.ts";
+import { quorumSize } from "./quorum.ts";
+import type { Index, Message, NodeId } from "./types.ts";
 
 /** Asks for a read index. If the same context is asked twice, only the later question is answered. */
 export function askRead(core: Core, context: number): void {

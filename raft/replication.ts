@@ -5,8 +5,8 @@
  * dissertation 3.5, 3.6, 10.2.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import { reachedByQuorum, reply, send, type Core } from "./core.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import { reachedByQuorum, reply, send, type Core } from "./core.ts";
 import {
   becomeSnapshot,
   isPaused,
@@ -16,11 +16,11 @@ import {
   onRejected,
   onSent,
   type Progress,
-} from "./progress.js";
-import { releaseConfirmed, releaseDeferred } from "./reads.js";
-import { becomeFollower } from "./roles.js";
-import { callToCampaign, handOver } from "./transfer.js";
-import type { Entry, Message } from "./types.js";
+} from "./progress.ts";
+import { releaseConfirmed, releaseDeferred } from "./reads.ts";
+import { becomeFollower } from "./roles.ts";
+import { callToCampaign, handOver } from "./transfer.ts";
+import type { Entry, Message } from "./types.ts";
 
 // ---------------------------------------------------------------------------------------------------- leader, out
 

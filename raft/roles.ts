@@ -4,11 +4,11 @@
  * The vote survives every change within a term; only a later term clears it. Source: dissertation 3.3, 3.4.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import { drawTimeout, opening, type Core } from "./core.js";
-import { newProgress } from "./progress.js";
-import { abandonReads } from "./reads.js";
-import type { NodeId, Term } from "./types.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import { drawTimeout, opening, type Core } from "./core.ts";
+import { newProgress } from "./progress.ts";
+import { abandonReads } from "./reads.ts";
+import type { NodeId, Term } from "./types.ts";
 
 /**
  * @param timer `keep`: the term was learned from a candidate, whose request alone must not delay a campaign of this

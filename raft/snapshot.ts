@@ -5,13 +5,13 @@
  * then. Source: dissertation chapter 5.
  */
 
-import { invariant } from "../protocol/frozen/invariant.js";
-import { isSound, votersOf } from "./configuration.js";
-import type { Core } from "./core.js";
-import { becomeProbe } from "./progress.js";
-import { acknowledge } from "./replication.js";
-import { becomeFollower } from "./roles.js";
-import type { InstallSnapshot, NodeId } from "./types.js";
+import { invariant } from "../protocol/frozen/invariant.ts";
+import { isSound, votersOf } from "./configuration.ts";
+import type { Core } from "./core.ts";
+import { becomeProbe } from "./progress.ts";
+import { acknowledge } from "./replication.ts";
+import { becomeFollower } from "./roles.ts";
+import type { InstallSnapshot, NodeId } from "./types.ts";
 
 /** See `Raft.snapshotFailed`. */
 export function snapshotFailed(core: Core, id: NodeId): void {

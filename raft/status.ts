@@ -1,8 +1,8 @@
 /**
  * A copy of the core's state, for status pages, metrics and tests.
  */
-import type { Core } from "./core.js";
-import type { NodeId, RaftStatus } from "./types.js";
+import type { Core } from "./core.ts";
+import type { NodeId, RaftStatus } from "./types.ts";
 
 export function statusOf(core: Core): RaftStatus {
   const { id, role, term, leader, progress, tick, options, transfer } = core;

@@ -7,8 +7,8 @@
  * 3.10.
  */
 
-import { send, type Core } from "./core.js";
-import type { NodeId, TransferBegun } from "./types.js";
+import { send, type Core } from "./core.ts";
+import type { NodeId, TransferBegun } from "./types.ts";
 
 /** See `Raft.transferTo`. */
 export function transferTo(core: Core, to: NodeId): TransferBegun {

@@ -9,7 +9,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rm
 import { dirname, join, posix, relative, sep } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { build, type BuildOptions, type Plugin } from "esbuild";
-import { builtPath, bundleFolder, planSdkBundles } from "./sdk-bundles.js";
+import { builtPath, bundleFolder, planSdkBundles } from "./sdk-bundles.ts";
 
 const root = join(import.meta.dirname, "..");
 const product = [

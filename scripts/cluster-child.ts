@@ -3,7 +3,7 @@
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
-import { builtFile } from "../src/cli/local/project.js";
+import { builtFile } from "../src/cli/local/project.ts";
 
 export interface RunningMember {
   readonly id: string;

@@ -4,12 +4,12 @@
  * When all nodes serve requests, it prints one line on stdout: READY and a JSON object. SIGTERM, SIGINT or the end of the
  * parent process stops the nodes. The script does not restart a node that dies.
  */
-import { openCluster, type Wanted } from "../src/cli/local/cluster-file.js";
-import { leaderAt, poll } from "../src/cli/local/cluster-status.js";
-import { apiOf, type NodeProcess } from "../src/cli/local/node-process.js";
-import { runNodes, untilStopped } from "../src/cli/local/run-nodes.js";
-import { addToCluster, prepareMember, removeFromCluster } from "../src/cli/local/membership.js";
-import { greeting } from "./greeting.js";
+import { openCluster, type Wanted } from "../src/cli/local/cluster-file.ts";
+import { leaderAt, poll } from "../src/cli/local/cluster-status.ts";
+import { apiOf, type NodeProcess } from "../src/cli/local/node-process.ts";
+import { runNodes, untilStopped } from "../src/cli/local/run-nodes.ts";
+import { addToCluster, prepareMember, removeFromCluster } from "../src/cli/local/membership.ts";
+import { greeting } from "./greeting.ts";
 
 interface Options extends Wanted {
   readonly data: string;

@@ -1,6 +1,6 @@
 /**
  * `npm run dev` is `slct dev`.
  */
-import { main } from "../src/cli/main.js";
+import { main } from "../src/cli/main.ts";
 
 await main(["dev", ...process.argv.slice(2)]);

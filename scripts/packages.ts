@@ -5,9 +5,9 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { projectDir } from "../src/cli/local/project.js";
-import { collectBundle } from "./wheel/bundle.js";
-import { writeWheel } from "./wheel/wheels.js";
+import { projectDir } from "../src/cli/local/project.ts";
+import { collectBundle } from "./wheel/bundle.ts";
+import { writeWheel } from "./wheel/wheels.ts";
 
 interface Manifest extends Readonly<Record<string, unknown>> {
   readonly version: string;

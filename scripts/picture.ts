@@ -4,9 +4,9 @@
 import { execFileSync } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { chromium } from "playwright-core";
-import { createClient } from "../sdk/client.js";
-import { largeOrder, openShop } from "../src/cli/local/shop.js";
-import { ProcessCluster } from "../test/e2e/harness.js";
+import { createClient } from "../sdk/client.ts";
+import { largeOrder, openShop } from "../src/cli/local/shop.ts";
+import { ProcessCluster } from "../test/e2e/harness.ts";
 
 /** Long enough for the axis to shorten it. */
 const approvalMs = 45_000;

@@ -4,14 +4,14 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { releaseCommand } from "../protocol/http/holds.js";
-import { readContents } from "../cluster/backup/offline/contents.js";
-import { checkUnused } from "../cluster/snapshots/restore.js";
-import { options } from "../src/node/config/options.js";
-import { sourcesOfFile } from "../src/cli/backup/values.js";
-import { described, restoreWithValues } from "../src/cli/backup/backups.js";
-import { createCluster, type ClusterFile, type Wanted } from "../src/cli/local/cluster-file.js";
-import { membersOf } from "../src/cli/local/node-process.js";
+import { releaseCommand } from "../protocol/http/holds.ts";
+import { readContents } from "../cluster/backup/offline/contents.ts";
+import { checkUnused } from "../cluster/snapshots/restore.ts";
+import { options } from "../src/node/config/options.ts";
+import { sourcesOfFile } from "../src/cli/backup/values.ts";
+import { described, restoreWithValues } from "../src/cli/backup/backups.ts";
+import { createCluster, type ClusterFile, type Wanted } from "../src/cli/local/cluster-file.ts";
+import { membersOf } from "../src/cli/local/node-process.ts";
 
 const usage = `usage: npm run restore -- --from FILE --data DIR [--nodes N] [--port P]
 

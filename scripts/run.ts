@@ -5,8 +5,8 @@
  * running, and `exec` is no cure because cmd.exe does not have it. So the end of the shell counts as SIGTERM.
  */
 import { pathToFileURL } from "node:url";
-import { onOrphaned } from "../src/cli/local/parent.js";
-import { builtFile } from "../src/cli/local/project.js";
+import { onOrphaned } from "../src/cli/local/parent.ts";
+import { builtFile } from "../src/cli/local/project.ts";
 
 // On Windows `process.kill` does not run the handlers.
 onOrphaned(() => process.emit("SIGTERM", "SIGTERM") || process.kill(process.pid));

@@ -6,8 +6,8 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { projectDir } from "../src/cli/local/project.js";
-import { parseFlags } from "./flags.js";
+import { projectDir } from "../src/cli/local/project.ts";
+import { parseFlags } from "./flags.ts";
 
 const usage = `usage: npm run site -- [--serve]
 

@@ -5,12 +5,12 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startCluster, type ClusterChild } from "./cluster-child.js";
-import type { ClusterFile } from "../src/cli/local/cluster-file.js";
-import { freeRun } from "../src/cli/local/free-ports.js";
-import { playPingPong, repair } from "./tour/ping-pong.js";
-import { expect, heading, note } from "./tour/stage.js";
-import { wokenByCallback, wokenByPoll, wokenByTimer } from "./tour/wake-ups.js";
+import { startCluster, type ClusterChild } from "./cluster-child.ts";
+import type { ClusterFile } from "../src/cli/local/cluster-file.ts";
+import { freeRun } from "../src/cli/local/free-ports.ts";
+import { playPingPong, repair } from "./tour/ping-pong.ts";
+import { expect, heading, note } from "./tour/stage.ts";
+import { wokenByCallback, wokenByPoll, wokenByTimer } from "./tour/wake-ups.ts";
 
 async function play(dir: string, scripts: ClusterChild[]): Promise<void> {
   heading("Three nodes start");

@@ -1,30 +1,30 @@
 /**
  * `slct/client`: a typed client of the service. It needs nothing but `fetch`, and is faster with `node:http`.
  */
-import { Histories } from "./values/stored/histories.js";
-import { pageReader } from "./client/runs/histories.js";
-import { tokenNameOf, withAccess, type Access } from "./client/runs/access.js";
-import { channelCalls, type ChannelCalls } from "./client/states/channels.js";
-import { checkOptions } from "./values/options.js";
-import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
-import { codecList, type Codec, type Codecs } from "./values/codecs/codec.js";
-import { eventCalls, type EventCalls } from "./client/states/events.js";
-import { handleCalls, type HandleCalls } from "./client/runs/handles.js";
-import type { ClientInterceptor } from "./values/intercept.js";
-import { holdCalls, type HoldCalls } from "./client/holds.js";
-import { operationCalls, type OperationCalls } from "./client/operations.js";
-import { callable, listOf, record, type KindsOf } from "./values/options.js";
-import { workflowCalls, type WorkflowCalls } from "./client/runs/workflows.js";
-import { randomHex, Requester } from "./client/http/request.js";
-import { largeValueCalls, valueStoreOver, type LargeValueCalls } from "./client/large-values.js";
-import { limitCalls, type LimitCalls } from "./client/runs/limits.js";
-import { runCalls, type RunCalls } from "./client/runs/runs.js";
-import { stateCalls, type StateCalls } from "./client/states/states.js";
-import { takeCalls, type TakeCalls } from "./client/states/takes.js";
-import { withTarget } from "./client/http/target.js";
-import { Transport, type TransportOptions } from "./client/http/transport.js";
+import { Histories } from "./values/stored/histories.ts";
+import { pageReader } from "./client/runs/histories.ts";
+import { tokenNameOf, withAccess, type Access } from "./client/runs/access.ts";
+import { channelCalls, type ChannelCalls } from "./client/states/channels.ts";
+import { checkOptions } from "./values/options.ts";
+import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.ts";
+import { codecList, type Codec, type Codecs } from "./values/codecs/codec.ts";
+import { eventCalls, type EventCalls } from "./client/states/events.ts";
+import { handleCalls, type HandleCalls } from "./client/runs/handles.ts";
+import type { ClientInterceptor } from "./values/intercept.ts";
+import { holdCalls, type HoldCalls } from "./client/holds.ts";
+import { operationCalls, type OperationCalls } from "./client/operations.ts";
+import { callable, listOf, record, type KindsOf } from "./values/options.ts";
+import { workflowCalls, type WorkflowCalls } from "./client/runs/workflows.ts";
+import { randomHex, Requester } from "./client/http/request.ts";
+import { largeValueCalls, valueStoreOver, type LargeValueCalls } from "./client/large-values.ts";
+import { limitCalls, type LimitCalls } from "./client/runs/limits.ts";
+import { runCalls, type RunCalls } from "./client/runs/runs.ts";
+import { stateCalls, type StateCalls } from "./client/states/states.ts";
+import { takeCalls, type TakeCalls } from "./client/states/takes.ts";
+import { withTarget } from "./client/http/target.ts";
+import { Transport, type TransportOptions } from "./client/http/transport.ts";
 
-export { after, at, otherwise, recv, send } from "./values/cases.js";
+export { after, at, otherwise, recv, send } from "./values/cases.ts";
 export type {
   Case,
   CaseOptions,
@@ -35,13 +35,13 @@ export type {
   Received,
   Selected,
   Sent,
-} from "./values/cases.js";
-export { take } from "./values/take.js";
-export type { Need, Place, Taken } from "./values/take.js";
-export type { PutLimitOptions, TakeOptions } from "./client/states/takes.js";
-export { registerForm } from "./values/stored/classes.js";
-export type { ClassForm, RegisteredClasses, Restored } from "./values/stored/classes.js";
-export { channel } from "./values/channel.js";
+} from "./values/cases.ts";
+export { take } from "./values/take.ts";
+export type { Need, Place, Taken } from "./values/take.ts";
+export type { PutLimitOptions, TakeOptions } from "./client/states/takes.ts";
+export { registerForm } from "./values/stored/classes.ts";
+export type { ClassForm, RegisteredClasses, Restored } from "./values/stored/classes.ts";
+export { channel } from "./values/channel.ts";
 export type {
   Channel,
   ChannelLike,
@@ -51,26 +51,26 @@ export type {
   SchemaOutput,
   SchemaResult,
   StandardSchema,
-} from "./values/channel.js";
+} from "./values/channel.ts";
 export type {
   AnyChannel,
   CloseOptions,
   ListChannelsOptions,
   SelectOptions,
   WaitOptions,
-} from "./client/states/channels.js";
-export { systemClock } from "./client/clock.js";
-export type { Clock } from "./client/clock.js";
-export { encrypted, packed } from "./values/codecs/codec.js";
-export type { Codec, Codecs, EncryptionOptions } from "./values/codecs/codec.js";
-export { durationMs } from "./client/duration.js";
-export type { Duration } from "./values/duration.js";
-export { Failure, isSlctError, SlctError } from "./values/errors.js";
-export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
-export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../runs/format/run.js";
-export type { MapNote, Notes, Outcome, RunHeaders, Stored, Try, WrittenError } from "../runs/format/run.js";
-export type { EventsOptions, ListEventsOptions } from "./client/states/events.js";
-export { isHandedOut } from "./client/states/states.js";
+} from "./client/states/channels.ts";
+export { systemClock } from "./client/clock.ts";
+export type { Clock } from "./client/clock.ts";
+export { encrypted, packed } from "./values/codecs/codec.ts";
+export type { Codec, Codecs, EncryptionOptions } from "./values/codecs/codec.ts";
+export { durationMs } from "./client/duration.ts";
+export type { Duration } from "./values/duration.ts";
+export { Failure, isSlctError, SlctError } from "./values/errors.ts";
+export type { FailureOptions, SlctErrorCode } from "./values/errors.ts";
+export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../runs/format/run.ts";
+export type { MapNote, Notes, Outcome, RunHeaders, Stored, Try, WrittenError } from "../runs/format/run.ts";
+export type { EventsOptions, ListEventsOptions } from "./client/states/events.ts";
+export { isHandedOut } from "./client/states/states.ts";
 export type {
   GetOptions,
   JournalHead,
@@ -81,25 +81,25 @@ export type {
   StateFilter,
   StateOptions,
   WholeState,
-} from "./client/states/states.js";
-export type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../protocol/http/queries.js";
-export type { DefinitionRef } from "./values/reference.js";
-export type { StartOptions } from "./client/runs/starts.js";
-export type { CancelOptions, ResultOptions, VarsOptions } from "./client/runs/workflows.js";
-export type { LimitValues } from "./client/runs/limits.js";
-export type { LimitKind } from "../protocol/frozen/limits.js";
-export type { DeclaredRule, LimitOut } from "../protocol/limits.js";
-export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/http/responses.js";
-export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.js";
-export type { LimitUseOut } from "../protocol/http/inspection.js";
-export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/http/requests.js";
-export { typed } from "./values/shape.js";
-export type { Requests, Shape, Signals, Untyped, WorkflowRef } from "./values/shape.js";
-export type { HandleCalls, RunHandle, StartedRun } from "./client/runs/handles.js";
-export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/runs/inboxes.js";
-export type { Topic } from "./values/topics.js";
-export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
-export type { ListLeasesOptions } from "./client/operations.js";
+} from "./client/states/states.ts";
+export type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../protocol/http/queries.ts";
+export type { DefinitionRef } from "./values/reference.ts";
+export type { StartOptions } from "./client/runs/starts.ts";
+export type { CancelOptions, ResultOptions, VarsOptions } from "./client/runs/workflows.ts";
+export type { LimitValues } from "./client/runs/limits.ts";
+export type { LimitKind } from "../protocol/frozen/limits.ts";
+export type { DeclaredRule, LimitOut } from "../protocol/limits.ts";
+export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/http/responses.ts";
+export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.ts";
+export type { LimitUseOut } from "../protocol/http/inspection.ts";
+export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/http/requests.ts";
+export { typed } from "./values/shape.ts";
+export type { Requests, Shape, Signals, Untyped, WorkflowRef } from "./values/shape.ts";
+export type { HandleCalls, RunHandle, StartedRun } from "./client/runs/handles.ts";
+export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/runs/inboxes.ts";
+export type { Topic } from "./values/topics.ts";
+export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.ts";
+export type { ListLeasesOptions } from "./client/operations.ts";
 export type {
   RepairOptions,
   ResetOptions,
@@ -107,7 +107,7 @@ export type {
   RetryRunOptions,
   Settlement,
   SettleOptions,
-} from "./client/runs/repairs.js";
+} from "./client/runs/repairs.ts";
 export type {
   ChangeRunsOptions,
   CountRunsOptions,
@@ -119,7 +119,7 @@ export type {
   RunList,
   RunRef,
   TimelineOptions,
-} from "./client/runs/runs.js";
+} from "./client/runs/runs.ts";
 export type {
   AgainOut,
   AttemptOut,
@@ -146,13 +146,13 @@ export type {
   TokensOut,
   WorkerOut,
   WorkersOut,
-} from "../protocol/http/runs.js";
-export type { RunOptions, Started } from "./values/start.js";
-export type { Published, SubscribeOptions } from "./client/runs/streams.js";
-export { supersedes, type Provenance } from "../runs/format/values/streams.js";
-export type { CallOptions, MutationOptions, ReadOptions } from "./client/http/request.js";
-export type { Fetch } from "./client/http/exchange.js";
-export type { RetryOptions, TransportOptions } from "./client/http/transport.js";
+} from "../protocol/http/runs.ts";
+export type { RunOptions, Started } from "./values/start.ts";
+export type { Published, SubscribeOptions } from "./client/runs/streams.ts";
+export { supersedes, type Provenance } from "../runs/format/values/streams.ts";
+export type { CallOptions, MutationOptions, ReadOptions } from "./client/http/request.ts";
+export type { Fetch } from "./client/http/exchange.ts";
+export type { RetryOptions, TransportOptions } from "./client/http/transport.ts";
 export type {
   CallbackBody,
   CaseBody,
@@ -167,7 +167,7 @@ export type {
   SelectBody,
   SpawnBody,
   UnreadItem,
-} from "../protocol/http/requests.js";
+} from "../protocol/http/requests.ts";
 export type {
   AlarmOut,
   BackupOut,
@@ -195,7 +195,7 @@ export type {
   StateOut,
   StatesOut,
   Status,
-} from "../protocol/http/responses.js";
+} from "../protocol/http/responses.ts";
 export type {
   ChangeKind,
   ChangeOut,
@@ -215,7 +215,7 @@ export type {
   WaitOut,
   WaitersOut,
   WhyOut,
-} from "../protocol/http/inspection.js";
+} from "../protocol/http/inspection.ts";
 
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {
@@ -325,4 +325,4 @@ export function createClient(options: ClientOptions | string): Client {
   });
   return withAccess(access, client);
 }
-export type { HoldOut } from "../protocol/http/holds.js";
+export type { HoldOut } from "../protocol/http/holds.ts";

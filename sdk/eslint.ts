@@ -1,6 +1,6 @@
 /** `slct/eslint`: a rule that finds variables of a workflow whose changes a crash would lose. */
 import type { ScopeManager } from "eslint-scope";
-import { lostChanges, type LostChange } from "./workflow/guard/lost-changes.js";
+import { lostChanges, type LostChange } from "./workflow/guard/lost-changes.ts";
 
 interface RuleContext {
   readonly sourceCode: { readonly scopeManager: ScopeManager };

@@ -4,8 +4,8 @@
  * A run outlives its workers, and an open span does not. So the span of a run only marks its start, and is the parent
  * of all that follows. Another span marks its end.
  */
-import { headersLengthMax } from "../runs/format/start.js";
-import { brokenBy } from "./interpreter/for-code.js";
+import { headersLengthMax } from "../runs/format/start.ts";
+import { brokenBy } from "./interpreter/for-code.ts";
 import {
   context,
   createContextKey,
@@ -16,13 +16,13 @@ import {
   trace,
 } from "@opentelemetry/api";
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
-import { writeError } from "./values/errors.js";
-import type { Hook } from "./values/intercept.js";
-import type { RunHeaders } from "../runs/format/run.js";
-import { isOutcome } from "./workflow/replay/thrown.js";
-import { unwatched } from "./workflow/replay/body.js";
-import type { OwnContext } from "./workflow/replay/instance.js";
-import type { Interceptor, StepCall } from "./workflow/interceptor.js";
+import { writeError } from "./values/errors.ts";
+import type { Hook } from "./values/intercept.ts";
+import type { RunHeaders } from "../runs/format/run.ts";
+import { isOutcome } from "./workflow/replay/thrown.ts";
+import { unwatched } from "./workflow/replay/body.ts";
+import type { OwnContext } from "./workflow/replay/instance.ts";
+import type { Interceptor, StepCall } from "./workflow/interceptor.ts";
 
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */
 const untraced = ROOT_CONTEXT.setValue(createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING"), true);

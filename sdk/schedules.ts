@@ -3,23 +3,23 @@
  *
  * This is the client's half. The worker's half is in library/schedules/scheduler.ts.
  */
-import type { StateOut, Status } from "../protocol/http/responses.js";
-import { queuedName } from "../runs/format/internal.js";
-import { scheduleName } from "../protocol/names.js";
-import { timeInKey } from "../runs/format/schedule-keys.js";
-import { isEnvelope } from "../runs/format/run.js";
-import { scheduleIn } from "../runs/views/schedules.js";
-import type { Client } from "./client.js";
-import { accessOf } from "./client/runs/access.js";
-import { decode } from "./values/codecs/codec.js";
-import type { OwnContext } from "./workflow/replay/instance.js";
-import { codeOf, ignoring, isSlctError, SlctError } from "./values/errors.js";
-import { runIdOf, type DefinitionRef } from "./values/reference.js";
-import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
-import { messages, runKey, type Plan, type Repeat } from "./library/schedules/scheduler.js";
-import type { Timetable } from "./library/schedules/timetable.js";
+import type { StateOut, Status } from "../protocol/http/responses.ts";
+import { queuedName } from "../runs/format/internal.ts";
+import { scheduleName } from "../protocol/names.ts";
+import { timeInKey } from "../runs/format/schedule-keys.ts";
+import { isEnvelope } from "../runs/format/run.ts";
+import { scheduleIn } from "../runs/views/schedules.ts";
+import type { Client } from "./client.ts";
+import { accessOf } from "./client/runs/access.ts";
+import { decode } from "./values/codecs/codec.ts";
+import type { OwnContext } from "./workflow/replay/instance.ts";
+import { codeOf, ignoring, isSlctError, SlctError } from "./values/errors.ts";
+import { runIdOf, type DefinitionRef } from "./values/reference.ts";
+import { planOf, type ScheduleOptions } from "./library/schedules/plan.ts";
+import { messages, runKey, type Plan, type Repeat } from "./library/schedules/scheduler.ts";
+import type { Timetable } from "./library/schedules/timetable.ts";
 
-export { scheduler } from "./library/schedules/scheduler.js";
+export { scheduler } from "./library/schedules/scheduler.ts";
 export type { ScheduleOptions, Timetable };
 
 /** A schedule, as {@link schedules} lists it. Times are RFC 3339. */

@@ -4,10 +4,10 @@
  * Each command is a transaction of its own, and sees what the commands before it did. Readers see the changes of all
  * commands together, at the end.
  */
-import type { Command } from "./command.js";
-import type { Applied, Effect, Outcome } from "./outcome.js";
-import { writeChanges, type Steps } from "./txn.js";
-import type { Changes, View } from "./view.js";
+import type { Command } from "./command.ts";
+import type { Applied, Effect, Outcome } from "./outcome.ts";
+import { writeChanges, type Steps } from "./txn.ts";
+import type { Changes, View } from "./view.ts";
 
 export function* applyGroup(
   view: View,

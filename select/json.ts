@@ -2,7 +2,7 @@
  * The little that the engine does with the JSON text of users: it compares two values, and nests one in an object.
  */
 
-import type { Raw } from "./types.js";
+import type { Raw } from "./types.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 interface JsonObject {

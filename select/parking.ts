@@ -4,15 +4,15 @@
  * Source: the passes 2 and 3 of Go's selectgo.
  */
 
-import { isSharedChannel } from "../protocol/frozen/names.js";
-import { present } from "../protocol/frozen/present.js";
-import { enqueue, openChan, unlink } from "./channels/chan.js";
-import { keys } from "./keys.js";
-import { shuffled } from "./order.js";
-import type { Draft } from "./states/draft.js";
-import { arm, disarm } from "./timers/timer.js";
-import type { Txn } from "./txn.js";
-import type { Case, Offered, Select, Waiter } from "./types.js";
+import { isSharedChannel } from "../protocol/frozen/names.ts";
+import { present } from "../protocol/frozen/present.ts";
+import { enqueue, openChan, unlink } from "./channels/chan.ts";
+import { keys } from "./keys.ts";
+import { shuffled } from "./order.ts";
+import type { Draft } from "./states/draft.ts";
+import { arm, disarm } from "./timers/timer.ts";
+import type { Txn } from "./txn.ts";
+import type { Case, Offered, Select, Waiter } from "./types.ts";
 
 /** A select and its state. */
 export interface Party {

@@ -2,7 +2,7 @@
  * What a restored cluster knows of its restore. Programs that kept running remember things that the restore has removed,
  * and this record lets the nodes tell them so (api/restored.ts). No entry of the log changes it.
  */
-import type { View } from "./view.js";
+import type { View } from "./view.ts";
 
 export interface Restore {
   /** 16 hex digits that differ between any two restores. */

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { Acceptors, handlesMax } from "../src/node/acceptors.js";
-import { closeServer } from "../src/node/shutdown.js";
-import { exchangeRaw } from "./api/raw-http.js";
+import { Acceptors, handlesMax } from "../src/node/acceptors.ts";
+import { closeServer } from "../src/node/shutdown.ts";
+import { exchangeRaw } from "./api/raw-http.ts";
 
 async function open() {
   const waiting: ServerResponse[] = [];

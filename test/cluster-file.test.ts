@@ -2,7 +2,7 @@
  * `cluster.json` after somebody has edited it.
  */
 import { expect, test } from "vitest";
-import { parseClusterFile } from "../src/cli/local/cluster-file.js";
+import { parseClusterFile } from "../src/cli/local/cluster-file.ts";
 
 const cluster = { clusterId: "c", members: [{ id: "n1", apiPort: 8081, peerPort: 9081 }], webhookSecret: "whsec_x" };
 const text = JSON.stringify(cluster, null, 2);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { decodeEntry, encodeEntry, entryBytesMax } from "../cluster/codec.js";
+import { decodeEntry, encodeEntry, entryBytesMax } from "../cluster/codec.ts";
 
 test("an entry that does not fit a frame between nodes is refused before it reaches the log", () => {
   const origin = { node: "n1", epoch: 1, seq: 1 };

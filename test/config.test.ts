@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { entryBytesMax } from "../cluster/codec.js";
-import { ConfigError, parseConfig } from "../src/node/config/config.js";
-import { configurationFile, configurationPage, helpText } from "../src/node/config/help.js";
-import { flagOf, options, variableOf, type OptionName } from "../src/node/config/options.js";
+import { entryBytesMax } from "../cluster/codec.ts";
+import { ConfigError, parseConfig } from "../src/node/config/config.ts";
+import { configurationFile, configurationPage, helpText } from "../src/node/config/help.ts";
+import { flagOf, options, variableOf, type OptionName } from "../src/node/config/options.ts";
 
 const secret = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;
 const required = ["--id", "n1", "--cluster-id", "c", "--data-dir", "/tmp/d", "--callback-secrets", secret];

@@ -3,7 +3,7 @@
  * missed budget is marked and fails nothing.
  */
 import type { Reporter } from "vitest/node";
-import { tiers, type Tier } from "./tiers.js";
+import { tiers, type Tier } from "./tiers.ts";
 
 export interface FileTime {
   readonly path: string;

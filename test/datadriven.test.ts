@@ -2,7 +2,7 @@
  * The transcript runner itself: what it reads, what it reports, what it would write back.
  */
 import { describe, expect, test } from "vitest";
-import { parseTranscript, runTranscript } from "./datadriven.js";
+import { parseTranscript, runTranscript } from "./datadriven.ts";
 
 const upper = (command: string) => command.toUpperCase();
 

@@ -1,9 +1,9 @@
 /** The readers of the tokens file and of slct.env. Certificates: test/e2e/tls.test.ts. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { fingerprintOf, hashOf, parseTokens, writeRights } from "../api/access/tokens.js";
-import { readTokens } from "../src/node/files.js";
-import { parseSettings } from "../src/node/config/settings-file.js";
+import { fingerprintOf, hashOf, parseTokens, writeRights } from "../api/access/tokens.ts";
+import { readTokens } from "../src/node/files.ts";
+import { parseSettings } from "../src/node/config/settings-file.ts";
 
 const [hash, other] = [hashOf("one"), hashOf("other")];
 const secret = `slct_${"x".repeat(43)}`;

@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { expect, test } from "vitest";
-import { JoinedChanges } from "../src/node/log/joined-changes.js";
+import { JoinedChanges } from "../src/node/log/joined-changes.ts";
 
 test("changes of one moment are one write, and keep their place among other lines", async () => {
   const writes: string[] = [];

@@ -5,13 +5,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
-import { createApiMetrics } from "../api/metrics.js";
-import { createMetrics, type Gauges } from "../cluster/metrics.js";
-import { measureCertificate } from "../src/node/credentials.js";
-import { otherWorkflows, workflowsMax } from "../cluster/inspect/work.js";
-import { holdsMax } from "../select/leases/holds.js";
-import { measureProcess } from "../src/node/process-metrics.js";
-import { measureHost } from "../src/host/metrics.js";
+import { createApiMetrics } from "../api/metrics.ts";
+import { createMetrics, type Gauges } from "../cluster/metrics.ts";
+import { measureCertificate } from "../src/node/credentials.ts";
+import { otherWorkflows, workflowsMax } from "../cluster/inspect/work.ts";
+import { holdsMax } from "../select/leases/holds.ts";
+import { measureProcess } from "../src/node/process-metrics.ts";
+import { measureHost } from "../src/host/metrics.ts";
 
 interface Described {
   readonly name: string;

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { inject } from "vitest";
-import { canMountSmallDisk } from "./e2e/disk/small-disk.js";
+import { canMountSmallDisk } from "./e2e/disk/small-disk.ts";
 
 declare module "vitest" {
   interface ProvidedContext {

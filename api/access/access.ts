@@ -3,14 +3,14 @@
  * use it.
  */
 import type { IncomingMessage } from "node:http";
-import type { Node } from "../../cluster/node.js";
-import { unauthorized } from "../problem.js";
-import { beyond } from "./budget.js";
-import { GuardedNode } from "./guarded-node.js";
-import { checkRight, type NarrowRight } from "./rights.js";
-import type { SignInSettings } from "./sign-in.js";
-import type { TokenList } from "./token-list.js";
-import type { Rights, Token } from "./tokens.js";
+import type { Node } from "../../cluster/node.ts";
+import { unauthorized } from "../problem.ts";
+import { beyond } from "./budget.ts";
+import { GuardedNode } from "./guarded-node.ts";
+import { checkRight, type NarrowRight } from "./rights.ts";
+import type { SignInSettings } from "./sign-in.ts";
+import type { TokenList } from "./token-list.ts";
+import type { Rights, Token } from "./tokens.ts";
 
 /**
  * The right that a route needs.

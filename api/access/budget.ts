@@ -2,9 +2,9 @@
  * Counts what the tokens of one name use of a node: requests in the last second, requests that wait, and states that
  * exist. Their limits can change at any time, so each call passes the current token.
  */
-import type { Node } from "../../cluster/node.js";
-import { HttpRefusal } from "../problem.js";
-import type { Token } from "./tokens.js";
+import type { Node } from "../../cluster/node.ts";
+import { HttpRefusal } from "../problem.ts";
+import type { Token } from "./tokens.ts";
 
 /** Counting states may take at most this share of the time. A count that took long is therefore reused for longer. */
 const countingPart = 1 / 50;

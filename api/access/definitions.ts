@@ -2,16 +2,16 @@
  * The rights that a token has through the definitions of its types: it may read them, and its runs may take their limits. So a
  * program that only starts runs needs no right to the limits, with which it could also change them.
  */
-import type { Node } from "../../cluster/node.js";
-import { definitionId, definitionPrefix, definitionsIn, isOwnLimit, limitsIn } from "../../protocol/definitions.js";
-import { readRuleId, ruleId } from "../../protocol/frozen/limits.js";
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import { prefixOf, typeOf } from "../../protocol/names.js";
-import { attemptPlaces, startPlaces } from "../../runs/format/start.js";
-import { selectsOf, type Command, type PatchCommand, type PutCommand } from "../../select/command.js";
-import type { CaseSpec, Need, SelectSpec, Take } from "../../select/types.js";
-import { SlctError } from "../../protocol/errors.js";
-import type { Token } from "./tokens.js";
+import type { Node } from "../../cluster/node.ts";
+import { definitionId, definitionPrefix, definitionsIn, isOwnLimit, limitsIn } from "../../protocol/definitions.ts";
+import { readRuleId, ruleId } from "../../protocol/frozen/limits.ts";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import { prefixOf, typeOf } from "../../protocol/names.ts";
+import { attemptPlaces, startPlaces } from "../../runs/format/start.ts";
+import { selectsOf, type Command, type PatchCommand, type PutCommand } from "../../select/command.ts";
+import type { CaseSpec, Need, SelectSpec, Take } from "../../select/types.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import type { Token } from "./tokens.ts";
 
 const decoder = new TextDecoder();
 

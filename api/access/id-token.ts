@@ -2,10 +2,10 @@
  * Verifies an ID token (OpenID Connect Core 1.0, 3.1.3.7), and reads the name and the groups of its person.
  */
 import { calculateJwkThumbprint, decodeJwt, errors, jwtVerify, type JWTPayload } from "jose";
-import { quoted } from "../../login/issuer.js";
-import { unauthorized } from "../problem.js";
-import type { IssuerKeys, KeySet } from "./issuer-keys.js";
-import type { SignInSettings } from "./sign-in.js";
+import { quoted } from "../../login/issuer.ts";
+import { unauthorized } from "../problem.ts";
+import type { IssuerKeys, KeySet } from "./issuer-keys.ts";
+import type { SignInSettings } from "./sign-in.ts";
 
 export interface Person {
   /** It has an `@` or begins with `sub:`, which the name of a token cannot. */

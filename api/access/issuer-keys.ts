@@ -6,8 +6,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { calculateJwkThumbprint, createLocalJWKSet, type JSONWebKeySet } from "jose";
 import type { Logger } from "pino";
-import { askIssuer, discover, isProtected, IssuerAway } from "../../login/issuer.js";
-import { SlctError } from "../../protocol/errors.js";
+import { askIssuer, discover, isProtected, IssuerAway } from "../../login/issuer.ts";
+import { SlctError } from "../../protocol/errors.ts";
 
 export interface KeyTimes {
   /** The keys are fetched this often, so that a key which the issuer has withdrawn ends here too. */

@@ -3,12 +3,12 @@
  *
  * An ID token ends like a token that was removed from the file: at its expiry, or when the issuer withdraws its key.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { unauthorized } from "../problem.js";
-import { expired, personOf, type Person } from "./id-token.js";
-import { IssuerKeys, type KeySet, type KeysOptions } from "./issuer-keys.js";
-import { unionOf, type SignIn, type SignInSettings } from "./sign-in.js";
-import type { Token } from "./tokens.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { unauthorized } from "../problem.ts";
+import { expired, personOf, type Person } from "./id-token.ts";
+import { IssuerKeys, type KeySet, type KeysOptions } from "./issuer-keys.ts";
+import { unionOf, type SignIn, type SignInSettings } from "./sign-in.ts";
+import type { Token } from "./tokens.ts";
 
 /** Beyond these numbers the oldest ID token is forgotten. Its next request verifies it again. */
 export const idTokensMax = { all: 4096, ofPerson: 32 } as const;

@@ -2,11 +2,11 @@
  * Decides which names a token may use. A prefix covers IDs of states and names of channels alike: all names that a
  * workflow called `order` uses begin with `order/`.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { selectsOf, type Command, type SpawnSpec } from "../../select/command.js";
-import type { Callback, SelectSpec } from "../../select/types.js";
-import { isTakeOfRun } from "./definitions.js";
-import type { Rights, Token } from "./tokens.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { selectsOf, type Command, type SpawnSpec } from "../../select/command.ts";
+import type { Callback, SelectSpec } from "../../select/types.ts";
+import { isTakeOfRun } from "./definitions.ts";
+import type { Rights, Token } from "./tokens.ts";
 
 /**
  * @param changes the request changes what it reads

@@ -8,8 +8,8 @@
  * ```
  * They are in this file, so that they change without a restart, and the members compare them as they compare tokens.
  */
-import { isProtected } from "../../login/issuer.js";
-import { isSignInWord, limits, parseRights, wordsByLine, writeSorted, type OnSlip, type Rights } from "./tokens.js";
+import { isProtected } from "../../login/issuer.ts";
+import { isSignInWord, limits, parseRights, wordsByLine, writeSorted, type OnSlip, type Rights } from "./tokens.ts";
 
 export interface SignInSettings {
   readonly issuer: string;

@@ -2,13 +2,13 @@
  * The checks of a command that have to ask the node, and what they change in it: the scope of its Request-Id, its takes, and its
  * limit of states.
  */
-import type { Committed, Node } from "../../cluster/node.js";
-import type { Command, PutCommand } from "../../select/command.js";
-import { refuse, type EngineResponse } from "../../select/outcome.js";
-import { beyond, type Budget } from "./budget.js";
-import { checkedTakes, hasDoubtfulTakes } from "./definitions.js";
-import { createdBy, hasCallback, isStart } from "./rights.js";
-import type { Token } from "./tokens.js";
+import type { Committed, Node } from "../../cluster/node.ts";
+import type { Command, PutCommand } from "../../select/command.ts";
+import { refuse, type EngineResponse } from "../../select/outcome.ts";
+import { beyond, type Budget } from "./budget.ts";
+import { checkedTakes, hasDoubtfulTakes } from "./definitions.ts";
+import { createdBy, hasCallback, isStart } from "./rights.ts";
+import type { Token } from "./tokens.ts";
 
 /** Fields that replace those of the command. */
 export interface Admission extends Partial<Pick<PutCommand, "selects" | "spawn">> {

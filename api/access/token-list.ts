@@ -3,19 +3,19 @@
  * Without a list everybody may do everything.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { Node } from "../../cluster/node.js";
-import { SlctError } from "../../protocol/errors.js";
-import type { Command } from "../../select/command.js";
-import type { State } from "../../select/types.js";
-import { unauthorized } from "../problem.js";
-import { Budget, beyond } from "./budget.js";
-import { checkedTakes } from "./definitions.js";
-import { isJwt } from "./id-token.js";
-import type { KeysOptions } from "./issuer-keys.js";
-import { People } from "./people.js";
-import { checkCommand, checkRead, createdBy, isStart, signCallbacks } from "./rights.js";
-import type { SignIn } from "./sign-in.js";
-import { hashOf, type Token } from "./tokens.js";
+import type { Node } from "../../cluster/node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import type { Command } from "../../select/command.ts";
+import type { State } from "../../select/types.ts";
+import { unauthorized } from "../problem.ts";
+import { Budget, beyond } from "./budget.ts";
+import { checkedTakes } from "./definitions.ts";
+import { isJwt } from "./id-token.ts";
+import type { KeysOptions } from "./issuer-keys.ts";
+import { People } from "./people.ts";
+import { checkCommand, checkRead, createdBy, isStart, signCallbacks } from "./rights.ts";
+import type { SignIn } from "./sign-in.ts";
+import { hashOf, type Token } from "./tokens.ts";
 
 const noIssuer =
   "This token is not known here. Nobody can sign in at this node, because its tokens file names no issuer.";

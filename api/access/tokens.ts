@@ -11,7 +11,7 @@
  * sign-in.ts reads the lines about people.
  */
 import { hash as digest } from "node:crypto";
-import { memberIdPattern } from "../wire/addresses.js";
+import { memberIdPattern } from "../wire/addresses.ts";
 
 /** What a token may do. An empty prefix stands for all names, of states and channels alike. */
 export interface Rights {

@@ -2,12 +2,12 @@
  * Responses as a token may see them. The rights cover the names in a request, but its response can have further names:
  * the owners of a channel, and whatever the first request with the same Request-Id has used.
  */
-import type { Committed } from "../../cluster/node.js";
-import { SlctError } from "../../protocol/errors.js";
-import type { EngineResponse } from "../../select/outcome.js";
-import type { Chan, PutResponse } from "../../select/types.js";
-import { visibleTo } from "./rights.js";
-import type { Token } from "./tokens.js";
+import type { Committed } from "../../cluster/node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import type { EngineResponse } from "../../select/outcome.ts";
+import type { Chan, PutResponse } from "../../select/types.ts";
+import { visibleTo } from "./rights.ts";
+import type { Token } from "./tokens.ts";
 
 /** @throws SlctError `forbidden` */
 export function visibleOutcome<A extends EngineResponse>(token: Token, committed: Committed<A>): Committed<A> {

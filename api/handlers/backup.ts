@@ -6,8 +6,8 @@
  */
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { freshen, signalOf, standingHeaders } from "../exchange.js";
-import type { Exchange } from "../exchange.js";
+import { freshen, signalOf, standingHeaders } from "../exchange.ts";
+import type { Exchange } from "../exchange.ts";
 
 export const backupIdleMsDefault = 60_000;
 

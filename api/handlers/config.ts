@@ -1,10 +1,10 @@
 /**
  * `/cluster/config`: the settings that the cluster owns.
  */
-import type { SettingsAdmin } from "../../cluster/node.js";
-import { SlctError } from "../../protocol/errors.js";
-import { json, neededBodyOf, type Api, type Exchange, type Reply } from "../exchange.js";
-import { flagOf } from "../wire/query.js";
+import type { SettingsAdmin } from "../../cluster/node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { json, neededBodyOf, type Api, type Exchange, type Reply } from "../exchange.ts";
+import { flagOf } from "../wire/query.ts";
 
 export async function getConfig({ api }: Exchange): Promise<Reply> {
   return json(200, await settingsOf(api).read(), api.node.appliedIndex);

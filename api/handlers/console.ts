@@ -4,10 +4,10 @@
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { SlctError } from "../../protocol/errors.js";
-import type { TokenList } from "../access/token-list.js";
-import type { Handler } from "../exchange.js";
-import { isFromThisMachine } from "../access/page-guard.js";
+import { SlctError } from "../../protocol/errors.ts";
+import type { TokenList } from "../access/token-list.ts";
+import type { Handler } from "../exchange.ts";
+import { isFromThisMachine } from "../access/page-guard.ts";
 
 const types = new Map([
   ["html", "text/html; charset=utf-8"],

@@ -1,13 +1,13 @@
 /**
  * `/hold` and `/release`. select/leases/holds.ts has the rules of a hold.
  */
-import { refuseHolds } from "../../migrations/newer-fields.js";
-import { isScope, type HoldsOut } from "../../protocol/http/holds.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { CommandOf } from "../../select/command.js";
-import { visibleTo } from "../access/rights.js";
-import { accepted, freshen, json, neededBodyOf, submit, type Exchange, type Reply } from "../exchange.js";
-import { namePrefix, plainText, refuse } from "../wire/values.js";
+import { refuseHolds } from "../../migrations/newer-fields.ts";
+import { isScope, type HoldsOut } from "../../protocol/http/holds.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { CommandOf } from "../../select/command.ts";
+import { visibleTo } from "../access/rights.ts";
+import { accepted, freshen, json, neededBodyOf, submit, type Exchange, type Reply } from "../exchange.ts";
+import { namePrefix, plainText, refuse } from "../wire/values.ts";
 
 const reasonLengthMax = 256;
 

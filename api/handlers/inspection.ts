@@ -1,14 +1,14 @@
 /**
  * The routes that tell why something waits (docs/reference/routes.md), `/token` and `/sign-in`.
  */
-import type { Question } from "../../cluster/node.js";
-import { SlctError } from "../../protocol/errors.js";
-import { namespaceOf } from "../../protocol/frozen/names.js";
-import { isWorkflowName } from "../../protocol/names.js";
-import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.js";
-import { present } from "../../protocol/frozen/present.js";
-import { cursorOf, cursorText, filterOf, limitOf, msOf, typesMax, type Query } from "../wire/query.js";
-import { namePrefix, refuse } from "../wire/values.js";
+import type { Question } from "../../cluster/node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { namespaceOf } from "../../protocol/frozen/names.ts";
+import { isWorkflowName } from "../../protocol/names.ts";
+import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { cursorOf, cursorText, filterOf, limitOf, msOf, typesMax, type Query } from "../wire/query.ts";
+import { namePrefix, refuse } from "../wire/values.ts";
 
 export function inspect(kind: Question["kind"]): Handler {
   return async (exchange) => {

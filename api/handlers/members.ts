@@ -2,11 +2,11 @@
  * Members of the cluster and its leader. Any node accepts these requests and the leader carries them out. All can be
  * repeated.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { baseUrl, isPeerAddress, memberIdPattern } from "../wire/addresses.js";
-import { json, neededBodyOf } from "../exchange.js";
-import type { Exchange, Reply } from "../exchange.js";
-import { refuse } from "../wire/values.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { baseUrl, isPeerAddress, memberIdPattern } from "../wire/addresses.ts";
+import { json, neededBodyOf } from "../exchange.ts";
+import type { Exchange, Reply } from "../exchange.ts";
+import { refuse } from "../wire/values.ts";
 
 interface Addresses {
   readonly peer: string;

@@ -1,12 +1,12 @@
 /**
  * Requests of operators, monitoring and load balancers.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { problemsOf, type HealthOut } from "../../protocol/health.js";
-import { json } from "../exchange.js";
-import type { Exchange, Reply } from "../exchange.js";
-import { openapi } from "../contract.js";
-import { clusterOut } from "../wire/responses.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { problemsOf, type HealthOut } from "../../protocol/health.ts";
+import { json } from "../exchange.ts";
+import type { Exchange, Reply } from "../exchange.ts";
+import { openapi } from "../contract.ts";
+import { clusterOut } from "../wire/responses.ts";
 
 export async function getCluster({ api }: Exchange): Promise<Reply> {
   const { node } = api;

@@ -1,13 +1,13 @@
 /**
  * `/session`: workers in other languages (docs/api/sessions.md). Decides who may have a session on this node, and for how long.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { sessionRefusal, visibleTo } from "../access/rights.js";
-import { linesType, streamHeaders } from "../http/event-stream.js";
-import { cutOffReason } from "../http/isolation.js";
-import type { Exchange, Reply } from "../exchange.js";
-import type { End } from "../sessions/host.js";
-import { noSession } from "../sessions/sessions.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { sessionRefusal, visibleTo } from "../access/rights.ts";
+import { linesType, streamHeaders } from "../http/event-stream.ts";
+import { cutOffReason } from "../http/isolation.ts";
+import type { Exchange, Reply } from "../exchange.ts";
+import type { End } from "../sessions/host.ts";
+import { noSession } from "../sessions/sessions.ts";
 
 export async function openSession(exchange: Exchange): Promise<undefined> {
   const { api, caller, req, res } = exchange;

@@ -4,16 +4,16 @@
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream/promises";
-import type { ValueStore } from "../../cluster/node.js";
-import { SlctError } from "../../protocol/errors.js";
-import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
-import { isNamespace } from "../../protocol/names.js";
-import { checkWithin } from "../access/rights.js";
-import { json, standingHeaders, valueStoreOf, type Api, type Exchange, type Reply } from "../exchange.js";
-import { liftReceiveTimeout } from "../http/http-server.js";
-import { HttpRefusal } from "../problem.js";
-import { flagOf } from "../wire/query.js";
-import { refuse } from "../wire/values.js";
+import type { ValueStore } from "../../cluster/node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.ts";
+import { isNamespace } from "../../protocol/names.ts";
+import { checkWithin } from "../access/rights.ts";
+import { json, standingHeaders, valueStoreOf, type Api, type Exchange, type Reply } from "../exchange.ts";
+import { liftReceiveTimeout } from "../http/http-server.ts";
+import { HttpRefusal } from "../problem.ts";
+import { flagOf } from "../wire/query.ts";
+import { refuse } from "../wire/values.ts";
 
 /** A value is the data of a user, and the console has the same origin. So a browser must never render it. */
 const downloadHeaders = {

@@ -5,8 +5,8 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { SlctError } from "../../protocol/errors.js";
-import type { Upgraded } from "./upgraded.js";
+import { SlctError } from "../../protocol/errors.ts";
+import type { Upgraded } from "./upgraded.ts";
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;

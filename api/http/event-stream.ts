@@ -2,10 +2,10 @@
  * Writes a response as server-sent events, in the WHATWG event-stream format.
  */
 import { once } from "node:events";
-import { SlctError } from "../../protocol/errors.js";
-import { standingHeaders, type Exchange } from "../exchange.js";
-import { toProblem } from "../problem.js";
-import { cutOffReason } from "./isolation.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { standingHeaders, type Exchange } from "../exchange.ts";
+import { toProblem } from "../problem.ts";
+import { cutOffReason } from "./isolation.ts";
 
 /** The type of the other streams, which have one JSON value in each line. */
 export const linesType = "application/x-ndjson";

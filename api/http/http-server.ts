@@ -12,14 +12,14 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TlsOptions } from "node:tls";
 import type { Express } from "express";
-import { connectionPath, connectionProtocol } from "../../protocol/http/connection.js";
-import { Connections, type ConnectionLimits } from "./connections.js";
-import { standingHeaders, type Standing } from "../exchange.js";
-import { checkDeclared } from "../wire/body.js";
-import { errorHeaders, HttpRefusal, problemBody, toProblem } from "../problem.js";
-import type { ApiLimits } from "../rules.js";
-import { Stalls } from "./stalls.js";
-import type { Upgraded, UpgradeOptions } from "./upgraded.js";
+import { connectionPath, connectionProtocol } from "../../protocol/http/connection.ts";
+import { Connections, type ConnectionLimits } from "./connections.ts";
+import { standingHeaders, type Standing } from "../exchange.ts";
+import { checkDeclared } from "../wire/body.ts";
+import { errorHeaders, HttpRefusal, problemBody, toProblem } from "../problem.ts";
+import type { ApiLimits } from "../rules.ts";
+import { Stalls } from "./stalls.ts";
+import type { Upgraded, UpgradeOptions } from "./upgraded.ts";
 
 export interface HttpOptions extends Omit<ConnectionLimits, "keepAliveMs"> {
   /** All headers must have arrived within this time. */

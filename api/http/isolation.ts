@@ -5,7 +5,7 @@
  * and its clients reach another node even if they know only one address.
  */
 import type { Server } from "node:http";
-import type { Node } from "../../cluster/node.js";
+import type { Node } from "../../cluster/node.ts";
 
 export const cutOffReason = "This node knows no leader or is not caught up.";
 

@@ -6,8 +6,8 @@
  */
 import type { ServerResponse } from "node:http";
 import type { Logger } from "pino";
-import { SlctError } from "../../protocol/errors.js";
-import type { ApiMetrics } from "../metrics.js";
+import { SlctError } from "../../protocol/errors.ts";
+import type { ApiMetrics } from "../metrics.ts";
 
 export interface TransferLimits {
   /** The transfers of one node at a time. Each keeps a few chunks in memory. */

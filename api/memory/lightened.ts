@@ -2,7 +2,7 @@
  * A state can collect a thousand results of megabytes each while no worker takes them. The routes for runs show only the
  * beginning of such a value, so they do without the large ones rather than parse them all.
  */
-import type { Raw, Select, State } from "../../select/types.js";
+import type { Raw, Select, State } from "../../select/types.ts";
 
 /** If all values in the selects of a state have more bytes than this, only the small ones stay. */
 const valuesBytesMax = 4 * 1024 * 1024;

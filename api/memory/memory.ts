@@ -2,11 +2,11 @@
  * Bounds the memory that all requests together take of a node. The limits for users: docs/reference/routes.md.
  */
 import { getHeapStatistics } from "node:v8";
-import type { Node } from "../../cluster/node.js";
-import type { JournalIndexes } from "../../runs/requests/service.js";
-import { Lane } from "./lane.js";
-import { Room } from "./room.js";
-import { Unsent } from "./unsent.js";
+import type { Node } from "../../cluster/node.ts";
+import type { JournalIndexes } from "../../runs/requests/service.ts";
+import { Lane } from "./lane.ts";
+import { Room } from "./room.ts";
+import { Unsent } from "./unsent.ts";
 
 export interface MemoryLimits {
   /**

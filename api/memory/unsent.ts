@@ -2,7 +2,7 @@
  * Counts the large responses that clients have not read yet. Clients that get the same bytes count once.
  */
 import type { ServerResponse } from "node:http";
-import { SlctError } from "../../protocol/errors.js";
+import { SlctError } from "../../protocol/errors.ts";
 
 /** The kernel takes a smaller response at once. */
 export const largeBytesMin = 64 * 1024;

@@ -2,11 +2,11 @@
  * Turns the texts of a query and of its columns into functions, or refuses them with the position of the mistake.
  */
 import type { ASTNode } from "@marcbachmann/cel-js";
-import { SlctError } from "../../protocol/errors.js";
-import { queryLengthMax } from "../../protocol/http/queries.js";
-import type { RunStatusFilter } from "../../protocol/http/runs.js";
-import { language } from "./language.js";
-import { isName, Mistake, pathOf, surveyOf, textOf, type Survey } from "./survey.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { queryLengthMax } from "../../protocol/http/queries.ts";
+import type { RunStatusFilter } from "../../protocol/http/runs.ts";
+import { language } from "./language.ts";
+import { isName, Mistake, pathOf, surveyOf, textOf, type Survey } from "./survey.ts";
 
 export interface Expression extends Readonly<Omit<Survey, "additions">> {
   readonly text: string;

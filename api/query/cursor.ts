@@ -1,8 +1,8 @@
 /**
  * The cursor of a query. It also carries what the earlier pages have seen, so that a node keeps nothing between them.
  */
-import { cursorOf, cursorText } from "../wire/query.js";
-import { refuse } from "../wire/values.js";
+import { cursorOf, cursorText } from "../wire/query.ts";
+import { refuse } from "../wire/values.ts";
 
 export interface Progress {
   /** The scan still looks for runs that have the fields whose absence the query selects by. */

@@ -4,18 +4,18 @@
  * Some problems need a search that costs much more than the other names. For such a run the getter throws, and the scan
  * searches only if CEL cannot decide by the other operands.
  */
-import { readRuleId } from "../../protocol/frozen/limits.js";
-import { cancelSelect, resultOwner, splitId } from "../../protocol/frozen/names.js";
-import { markLabel } from "../../protocol/labels.js";
-import { inboxName, isInboxOf, isPromiseOf, localName, ownerOf } from "../../protocol/names.js";
-import { requestNameIn, typeOf, writtenPart } from "../../protocol/names.js";
-import type { Json } from "../../protocol/http/responses.js";
-import type { RunSummaryOut } from "../../protocol/http/runs.js";
-import { isEnd } from "../../runs/views/summary.js";
-import type { Case, State } from "../../select/types.js";
-import { splitLabel } from "../wire/traits.js";
-import type { Outline, Symptom } from "./outline.js";
-import { celValueOf, durationOf } from "./values.js";
+import { readRuleId } from "../../protocol/frozen/limits.ts";
+import { cancelSelect, resultOwner, splitId } from "../../protocol/frozen/names.ts";
+import { markLabel } from "../../protocol/labels.ts";
+import { inboxName, isInboxOf, isPromiseOf, localName, ownerOf } from "../../protocol/names.ts";
+import { requestNameIn, typeOf, writtenPart } from "../../protocol/names.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { RunSummaryOut } from "../../protocol/http/runs.ts";
+import { isEnd } from "../../runs/views/summary.ts";
+import type { Case, State } from "../../select/types.ts";
+import { splitLabel } from "../wire/traits.ts";
+import type { Outline, Symptom } from "./outline.ts";
+import { celValueOf, durationOf } from "./values.ts";
 
 /** What all runs of one request share. */
 export interface Scope {

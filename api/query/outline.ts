@@ -2,17 +2,17 @@
  * Reads from the data of a state what its record does not tell: whether it is a run, how it has ended, its version and
  * its problem.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { encodedErrorMessage } from "../../protocol/encoded-values.js";
-import { cancelSelect, splitId } from "../../protocol/frozen/names.js";
-import type { HoldOut } from "../../protocol/http/holds.js";
-import { isWorkflowName, typeOf } from "../../protocol/names.js";
-import type { StateOut } from "../../protocol/http/responses.js";
-import type { RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/http/runs.js";
-import { codeVersionOf, isEnd, summaryOf, viewOf, type RunView } from "../../runs/views/summary.js";
-import { mayBeStuck } from "../../runs/views/waiting.js";
-import type { Case, Raw, State } from "../../select/types.js";
-import { splitLabel } from "../wire/traits.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { encodedErrorMessage } from "../../protocol/encoded-values.ts";
+import { cancelSelect, splitId } from "../../protocol/frozen/names.ts";
+import type { HoldOut } from "../../protocol/http/holds.ts";
+import { isWorkflowName, typeOf } from "../../protocol/names.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import type { RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/http/runs.ts";
+import { codeVersionOf, isEnd, summaryOf, viewOf, type RunView } from "../../runs/views/summary.ts";
+import { mayBeStuck } from "../../runs/views/waiting.ts";
+import type { Case, Raw, State } from "../../select/types.ts";
+import { splitLabel } from "../wire/traits.ts";
 
 /** A field is undefined if a codec hides it. */
 export interface Outline {

@@ -1,18 +1,18 @@
 /**
  * Makes the two results of a query from its scan: a page of runs, and a page of counts.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { groupsMax, mergedGroups, tooManyGroups } from "../../protocol/http/queries.js";
-import type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../../protocol/http/queries.js";
-import type { Json } from "../../protocol/http/responses.js";
-import type { RunSummaryOut } from "../../protocol/http/runs.js";
-import { shortened } from "../../runs/format/values/shorten.js";
-import type { RunSearch, StateApi } from "../../runs/requests/service.js";
-import type { Exchange } from "../exchange.js";
-import { ranges } from "../wire/query.js";
-import { compileColumns } from "./compile.js";
-import { planOf } from "./plan.js";
-import { Scan } from "./scan.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { groupsMax, mergedGroups, tooManyGroups } from "../../protocol/http/queries.ts";
+import type { FoundRunOut, FoundRunsOut, RunCountOut, RunGroupOut } from "../../protocol/http/queries.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { RunSummaryOut } from "../../protocol/http/runs.ts";
+import { shortened } from "../../runs/format/values/shorten.ts";
+import type { RunSearch, StateApi } from "../../runs/requests/service.ts";
+import type { Exchange } from "../exchange.ts";
+import { ranges } from "../wire/query.ts";
+import { compileColumns } from "./compile.ts";
+import { planOf } from "./plan.ts";
+import { Scan } from "./scan.ts";
 
 /** The characters of one value of a column or a group, as JSON. */
 const cellLengthMax = 1024;

@@ -1,19 +1,19 @@
 /**
  * Plans the scan of a query: which states the indexes give it, and which fields it watches for.
  */
-import type { StateQuery } from "../../cluster/node.js";
-import { namespaceOf } from "../../protocol/frozen/names.js";
-import { markLabel } from "../../protocol/labels.js";
-import { isNamespace, isWorkflowName } from "../../protocol/names.js";
-import { statesOf, type RunQuery } from "../../runs/requests/reads/list.js";
-import type { RunSearch } from "../../runs/requests/service.js";
-import type { Exchange } from "../exchange.js";
-import { checkedStateQuery } from "../handlers/states/search.js";
-import { refuse } from "../wire/values.js";
-import { compileCondition, type Condition, type Expression } from "./compile.js";
-import { readProgress, type Progress } from "./cursor.js";
-import type { Scope } from "./facts.js";
-import type { Field } from "./survey.js";
+import type { StateQuery } from "../../cluster/node.ts";
+import { namespaceOf } from "../../protocol/frozen/names.ts";
+import { markLabel } from "../../protocol/labels.ts";
+import { isNamespace, isWorkflowName } from "../../protocol/names.ts";
+import { statesOf, type RunQuery } from "../../runs/requests/reads/list.ts";
+import type { RunSearch } from "../../runs/requests/service.ts";
+import type { Exchange } from "../exchange.ts";
+import { checkedStateQuery } from "../handlers/states/search.ts";
+import { refuse } from "../wire/values.ts";
+import { compileCondition, type Condition, type Expression } from "./compile.ts";
+import { readProgress, type Progress } from "./cursor.ts";
+import type { Scope } from "./facts.ts";
+import type { Field } from "./survey.ts";
 
 export interface Plan extends Omit<Scope, "nowMs"> {
   readonly filter: RunQuery;

@@ -3,31 +3,31 @@
  *
  * It reads through the node of the exchange, which checks the rights of the token.
  */
-import type { Candidate, StatePage, StateQuery } from "../../cluster/node.js";
-import { SlctError } from "../../protocol/errors.js";
-import { present } from "../../protocol/frozen/present.js";
-import { failureWarning } from "../../protocol/http/queries.js";
-import type { Json, StateOut } from "../../protocol/http/responses.js";
-import type { WorkerOut } from "../../protocol/http/runs.js";
-import { isHiddenFrom } from "../../runs/format/internal.js";
-import { awaitedBy, withBlocker } from "../../runs/requests/reads/blocker.js";
-import { listedRun, passesFilter } from "../../runs/requests/reads/list.js";
-import type { StateApi } from "../../runs/requests/service.js";
-import { workersOf } from "../../runs/requests/states.js";
-import { viewOf } from "../../runs/views/summary.js";
-import type { State } from "../../select/types.js";
-import { local, signalOf, type Exchange } from "../exchange.js";
-import { lightened } from "../memory/lightened.js";
-import { joinChunks } from "../wire/json/writer.js";
-import { stateChunks } from "../wire/responses.js";
-import { plainSummary, refusalOf, type Expression } from "./compile.js";
-import { writeProgress, type Progress } from "./cursor.js";
-import { Facts, unknown, type Lack, type Scope } from "./facts.js";
-import { briefViewOf, isOpenRun, mayBeRun, outlineOf, symptomOf } from "./outline.js";
-import { evaluationMsMax, Pace } from "./pace.js";
-import { scanProgress, type Plan } from "./plan.js";
-import { Mistake, type Field } from "./survey.js";
-import { jsonOf } from "./values.js";
+import type { Candidate, StatePage, StateQuery } from "../../cluster/node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { failureWarning } from "../../protocol/http/queries.ts";
+import type { Json, StateOut } from "../../protocol/http/responses.ts";
+import type { WorkerOut } from "../../protocol/http/runs.ts";
+import { isHiddenFrom } from "../../runs/format/internal.ts";
+import { awaitedBy, withBlocker } from "../../runs/requests/reads/blocker.ts";
+import { listedRun, passesFilter } from "../../runs/requests/reads/list.ts";
+import type { StateApi } from "../../runs/requests/service.ts";
+import { workersOf } from "../../runs/requests/states.ts";
+import { viewOf } from "../../runs/views/summary.ts";
+import type { State } from "../../select/types.ts";
+import { local, signalOf, type Exchange } from "../exchange.ts";
+import { lightened } from "../memory/lightened.ts";
+import { joinChunks } from "../wire/json/writer.ts";
+import { stateChunks } from "../wire/responses.ts";
+import { plainSummary, refusalOf, type Expression } from "./compile.ts";
+import { writeProgress, type Progress } from "./cursor.ts";
+import { Facts, unknown, type Lack, type Scope } from "./facts.ts";
+import { briefViewOf, isOpenRun, mayBeRun, outlineOf, symptomOf } from "./outline.ts";
+import { evaluationMsMax, Pace } from "./pace.ts";
+import { scanProgress, type Plan } from "./plan.ts";
+import { Mistake, type Field } from "./survey.ts";
+import { jsonOf } from "./values.ts";
 
 /** A page ends after this many states, or after this time. */
 const scannedMax = 50_000;

@@ -2,9 +2,9 @@
  * Walks the syntax tree of an expression. It refuses the mistakes that types do not show, and notes what the expression reads.
  */
 import type { ASTNode } from "@marcbachmann/cel-js";
-import { nearest } from "../../protocol/near.js";
-import { problemCodes, runStatuses } from "../../protocol/http/runs.js";
-import { language, names, nameTypes, timeIn, timestamp, waitTypes } from "./language.js";
+import { nearest } from "../../protocol/near.ts";
+import { problemCodes, runStatuses } from "../../protocol/http/runs.ts";
+import { language, names, nameTypes, timeIn, timestamp, waitTypes } from "./language.ts";
 
 /** `start` counts from 0. */
 export class Mistake extends Error {

@@ -2,9 +2,9 @@
  * Converts the JSON of a variable to a value of CEL, and the value of a column back to JSON.
  */
 import { Duration } from "@marcbachmann/cel-js/evaluator";
-import { isBigInt, plainView, type Form } from "../../protocol/forms.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { timeIn } from "./language.js";
+import { isBigInt, plainView, type Form } from "../../protocol/forms.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { timeIn } from "./language.ts";
 
 /** Anybody can write a form. One beyond these sizes has its plain view. */
 const digitsMax = 1000;

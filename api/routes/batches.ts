@@ -1,11 +1,11 @@
 /**
  * The routes that carry many requests about states and channels.
  */
-import { runLines } from "../handlers/states/batch-lines.js";
-import { runBatch } from "../handlers/states/batch.js";
-import { channelRoutes } from "./channels.js";
-import { bodyErrors, mutation, routesOf, type Rows } from "./route.js";
-import { stateRoutes } from "./states.js";
+import { runLines } from "../handlers/states/batch-lines.ts";
+import { runBatch } from "../handlers/states/batch.ts";
+import { channelRoutes } from "./channels.ts";
+import { bodyErrors, mutation, routesOf, type Rows } from "./route.ts";
+import { stateRoutes } from "./states.ts";
 
 /** What a batch can have: the changes of one state or channel, and a select. */
 const changes = routesOf({ ...stateRoutes, ...channelRoutes })

@@ -1,11 +1,11 @@
 /**
  * The routes for channels, and for a select without a state.
  */
-import type { Exchange, Reply } from "../exchange.js";
-import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan } from "../handlers/states/channel.js";
-import { receiveValue, selectCases, sendValue } from "../handlers/states/plain.js";
-import { refuseReplacedPromise } from "../handlers/runs/promises.js";
-import { bodyErrors, mutation, page, read, type Rows } from "./route.js";
+import type { Exchange, Reply } from "../exchange.ts";
+import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan } from "../handlers/states/channel.ts";
+import { receiveValue, selectCases, sendValue } from "../handlers/states/plain.ts";
+import { refuseReplacedPromise } from "../handlers/runs/promises.ts";
+import { bodyErrors, mutation, page, read, type Rows } from "./route.ts";
 
 export const channelRoutes: Rows = {
   "GET /channel": {

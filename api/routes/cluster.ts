@@ -1,12 +1,12 @@
 /**
  * The routes for operators, monitoring and load balancers.
  */
-import { beginHold, endHold, getHolds } from "../handlers/holds.js";
-import { readBackup } from "../handlers/backup.js";
-import { changeConfig, getConfig } from "../handlers/config.js";
-import { addMember, moveMember, removeMember, transferLeadership } from "../handlers/members.js";
-import { getCluster, getClusterHealth, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.js";
-import { bodyErrors, read, type Rows } from "./route.js";
+import { beginHold, endHold, getHolds } from "../handlers/holds.ts";
+import { readBackup } from "../handlers/backup.ts";
+import { changeConfig, getConfig } from "../handlers/config.ts";
+import { addMember, moveMember, removeMember, transferLeadership } from "../handlers/members.ts";
+import { getCluster, getClusterHealth, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.ts";
+import { bodyErrors, read, type Rows } from "./route.ts";
 
 export const clusterRoutes: Rows = {
   "GET /cluster": {

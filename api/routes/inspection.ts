@@ -1,8 +1,8 @@
 /**
  * The routes that explain what states wait for, and what happens at channels.
  */
-import { getSignIn, getToken, inspect } from "../handlers/inspection.js";
-import { page, read, type Rows } from "./route.js";
+import { getSignIn, getToken, inspect } from "../handlers/inspection.ts";
+import { page, read, type Rows } from "./route.ts";
 
 export const inspectionRoutes: Rows = {
   "GET /state/{id}/why": {

@@ -1,10 +1,10 @@
 /**
  * The parameters of paths, queries and headers that the rows of routes name.
  */
-import { askWaitMs } from "../../runs/format/ask.js";
-import { runStatuses, statusFilters } from "../../protocol/http/runs.js";
-import { servesLengthMax } from "../../protocol/serves.js";
-import { ranges, typesMax, type Range } from "../wire/query.js";
+import { askWaitMs } from "../../runs/format/ask.ts";
+import { runStatuses, statusFilters } from "../../protocol/http/runs.ts";
+import { servesLengthMax } from "../../protocol/serves.ts";
+import { ranges, typesMax, type Range } from "../wire/query.ts";
 
 interface Parameter {
   readonly name: string;

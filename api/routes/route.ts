@@ -1,11 +1,11 @@
 /**
  * The row of a route. The server reads from it how to serve a request, and api/openapi.json and the manual are generated from it.
  */
-import type { ErrorCode } from "../../protocol/errors.js";
-import type { Right } from "../access/access.js";
-import type { BodyName, ResponseName } from "../contract.js";
-import type { Handler } from "../exchange.js";
-import { parameters } from "./parameters.js";
+import type { ErrorCode } from "../../protocol/errors.ts";
+import type { Right } from "../access/access.ts";
+import type { BodyName, ResponseName } from "../contract.ts";
+import type { Handler } from "../exchange.ts";
+import { parameters } from "./parameters.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 

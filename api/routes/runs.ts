@@ -1,9 +1,9 @@
 /**
  * The routes that start, read, repair and list runs.
  */
-import type { Action } from "../../protocol/http/runs.js";
-import { getResult } from "../handlers/runs/result.js";
-import { getRun } from "../handlers/runs/wait.js";
+import type { Action } from "../../protocol/http/runs.ts";
+import { getResult } from "../handlers/runs/result.ts";
+import { getRun } from "../handlers/runs/wait.ts";
 import {
   askRun,
   cancelRun,
@@ -18,12 +18,12 @@ import {
   previewForkOfRun,
   tellRun,
   terminateRun,
-} from "../handlers/runs/runs.js";
-import { withRight } from "../handlers/runs/narrow-rights.js";
-import { readStream } from "../handlers/runs/streams.js";
-import { overReadStates, overStates, withStateApi } from "../runs/state-api.js";
-import type { BodyName } from "../contract.js";
-import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } from "./route.js";
+} from "../handlers/runs/runs.ts";
+import { withRight } from "../handlers/runs/narrow-rights.ts";
+import { readStream } from "../handlers/runs/streams.ts";
+import { overReadStates, overStates, withStateApi } from "../runs/state-api.ts";
+import type { BodyName } from "../contract.ts";
+import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } from "./route.ts";
 
 const runFilter = ["type", "runStatus", "codeVersion", "label", "since", "changedBefore", "chanFilter"] as const;
 

@@ -1,7 +1,7 @@
 /**
  * The routes for states, their leases and their events.
  */
-import { readEvents } from "../handlers/states/events.js";
+import { readEvents } from "../handlers/states/events.ts";
 import {
   listLeases,
   lockState,
@@ -9,11 +9,11 @@ import {
   pollStates,
   takeWorkerHeartbeat,
   unlockState,
-} from "../handlers/states/lease.js";
-import { resumeState, resumeStates } from "../handlers/states/resume.js";
-import { listStates } from "../handlers/states/search.js";
-import { deleteState, getJournal, getState, patchState, putState } from "../handlers/states/state.js";
-import { bodyErrors, mutation, page, read, type Rows } from "./route.js";
+} from "../handlers/states/lease.ts";
+import { resumeState, resumeStates } from "../handlers/states/resume.ts";
+import { listStates } from "../handlers/states/search.ts";
+import { deleteState, getJournal, getState, patchState, putState } from "../handlers/states/state.ts";
+import { bodyErrors, mutation, page, read, type Rows } from "./route.ts";
 
 const stateMutation = ["id", "IfMatch", ...mutation] as const;
 const held = ["not_found", "lock_error", "version_mismatch"] as const;

@@ -9,15 +9,15 @@ import {
   getLimits,
   putAllDefinitions,
   putDefinition,
-} from "../handlers/runs/definitions.js";
-import { inspect } from "../handlers/inspection.js";
-import type { RunHandler } from "../handlers/runs/runs.js";
-import { openSession, postToSession } from "../handlers/sessions.js";
-import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "../handlers/runs/tasks.js";
-import { getValue, getValueStore, putValue, sweepValues } from "../handlers/values.js";
-import type { BodyName } from "../contract.js";
-import { overReadStates, overStates } from "../runs/state-api.js";
-import { bodyErrors, read, type Row, type Rows } from "./route.js";
+} from "../handlers/runs/definitions.ts";
+import { inspect } from "../handlers/inspection.ts";
+import type { RunHandler } from "../handlers/runs/runs.ts";
+import { openSession, postToSession } from "../handlers/sessions.ts";
+import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "../handlers/runs/tasks.ts";
+import { getValue, getValueStore, putValue, sweepValues } from "../handlers/values.ts";
+import type { BodyName } from "../contract.ts";
+import { overReadStates, overStates } from "../runs/state-api.ts";
+import { bodyErrors, read, type Row, type Rows } from "./route.ts";
 
 export const workerRoutes: Rows = {
   "GET /definition": {

@@ -1,9 +1,9 @@
 /**
  * The routes for runs give and take forms only with the header `Slct-Forms`. All other callers have the plain view.
  */
-import { formsHeader, plainText, withoutForms } from "../../protocol/forms.js";
-import type { Json } from "../../protocol/http/responses.js";
-import type { Asked } from "../wire/query.js";
+import { formsHeader, plainText, withoutForms } from "../../protocol/forms.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { Asked } from "../wire/query.ts";
 
 const valueFields = ["Input", "Output", "Data", "Value", "Reason", "Details", "Error"];
 const header = formsHeader.toLowerCase();

@@ -2,11 +2,11 @@
  * Gives the rule of a limit the trait `Limit`, which the engine enforces. Clients write only the data of the rule
  * (protocol/limits.ts). Any client can write such data, so each reader here checks what it returns.
  */
-import { overruled, refuseGates } from "../../migrations/gates.js";
-import { keyPart, rulePrefix } from "../../protocol/frozen/limits.js";
-import { splitId } from "../../protocol/frozen/names.js";
-import type { Command } from "../../select/command.js";
-import type { Bound, Limit } from "../../select/types.js";
+import { overruled, refuseGates } from "../../migrations/gates.ts";
+import { keyPart, rulePrefix } from "../../protocol/frozen/limits.ts";
+import { splitId } from "../../protocol/frozen/names.ts";
+import type { Command } from "../../select/command.ts";
+import type { Bound, Limit } from "../../select/types.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 

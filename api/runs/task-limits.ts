@@ -1,16 +1,16 @@
 /**
  * Applies the limits of an activity for workers that have only HTTP. A task begins only when it has a permit of each limit.
  */
-import { admit, reservedIn, type Admitted, type Decision } from "../../runs/rules/take-limits.js";
-import { prefixOf } from "../../protocol/names.js";
-import type { PatchBody } from "../../protocol/http/requests.js";
-import { returnedIn, type Returned, type StoredData } from "../../runs/format/run.js";
-import { startNow } from "../../runs/format/start.js";
-import { definedFor, hiddenFields, offersIn, reasons, type Queue } from "../../runs/rules/task-needs.js";
-import { interruptionOf, type Task } from "../../runs/rules/task.js";
-import { knownDefinitions } from "../../runs/requests/limits/definitions.js";
-import type { NodeApi } from "../../runs/requests/service.js";
-import { ignoring } from "../../runs/requests/states.js";
+import { admit, reservedIn, type Admitted, type Decision } from "../../runs/rules/take-limits.ts";
+import { prefixOf } from "../../protocol/names.ts";
+import type { PatchBody } from "../../protocol/http/requests.ts";
+import { returnedIn, type Returned, type StoredData } from "../../runs/format/run.ts";
+import { startNow } from "../../runs/format/start.ts";
+import { definedFor, hiddenFields, offersIn, reasons, type Queue } from "../../runs/rules/task-needs.ts";
+import { interruptionOf, type Task } from "../../runs/rules/task.ts";
+import { knownDefinitions } from "../../runs/requests/limits/definitions.ts";
+import type { NodeApi } from "../../runs/requests/service.ts";
+import { ignoring } from "../../runs/requests/states.ts";
 
 export async function readQueue(service: NodeApi, name: string): Promise<Queue> {
   const offers = offersIn(await service.workers?.(prefixOf(name)));

@@ -1,26 +1,26 @@
 /**
  * Serves tasks to workers that have only HTTP. The node turns their polls and reports into commits of the task's state.
  */
-import { plainView } from "../../protocol/forms.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Json, PutAnswerOut, StateOut } from "../../protocol/http/responses.js";
-import { idempotencyKey } from "../../runs/format/attempts.js";
-import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
-import { writeRun } from "../../runs/format/format.js";
-import { hasForm } from "../../protocol/large-values.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { ownChannels, prefixOf } from "../../protocol/names.js";
-import type { PatchBody } from "../../protocol/http/requests.js";
-import { taskOp, type DoneData, type Holder } from "../../runs/format/run.js";
-import { withMark } from "../../protocol/labels.js";
-import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/http/runs.js";
-import { viewOf } from "../../runs/views/summary.js";
-import * as rules from "../../runs/rules/task.js";
-import type { Attempt, Change, Failed, Task } from "../../runs/rules/task.js";
-import type { Queue } from "../../runs/rules/task-needs.js";
-import type { Delivery, NodeApi } from "../../runs/requests/service.js";
-import { holdMs, looksMax, openSelects, loadRun, ignoring } from "../../runs/requests/states.js";
-import { admitTask, leave, placesIn, readQueue, spentBy } from "./task-limits.js";
+import { plainView } from "../../protocol/forms.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json, PutAnswerOut, StateOut } from "../../protocol/http/responses.ts";
+import { idempotencyKey } from "../../runs/format/attempts.ts";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.ts";
+import { writeRun } from "../../runs/format/format.ts";
+import { hasForm } from "../../protocol/large-values.ts";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import { ownChannels, prefixOf } from "../../protocol/names.ts";
+import type { PatchBody } from "../../protocol/http/requests.ts";
+import { taskOp, type DoneData, type Holder } from "../../runs/format/run.ts";
+import { withMark } from "../../protocol/labels.ts";
+import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/http/runs.ts";
+import { viewOf } from "../../runs/views/summary.ts";
+import * as rules from "../../runs/rules/task.ts";
+import type { Attempt, Change, Failed, Task } from "../../runs/rules/task.ts";
+import type { Queue } from "../../runs/rules/task-needs.ts";
+import type { Delivery, NodeApi } from "../../runs/requests/service.ts";
+import { holdMs, looksMax, openSelects, loadRun, ignoring } from "../../runs/requests/states.ts";
+import { admitTask, leave, placesIn, readQueue, spentBy } from "./task-limits.ts";
 
 export interface Poll {
   /** With its namespace. */

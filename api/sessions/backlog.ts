@@ -3,10 +3,10 @@
  * time. Small bodies pass, so a flood of large ones delays them by at most one.
  */
 import type { IncomingMessage } from "node:http";
-import { SlctError } from "../../protocol/errors.js";
-import { Lane } from "../memory/lane.js";
-import type { ApiLimits } from "../rules.js";
-import { receiveBody } from "../wire/body.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { Lane } from "../memory/lane.ts";
+import type { ApiLimits } from "../rules.ts";
+import { receiveBody } from "../wire/body.ts";
 
 export const smallBytesMax = 64 * 1024;
 /** Large bodies in memory, of all sessions together. */

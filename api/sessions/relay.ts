@@ -8,12 +8,12 @@ import { once } from "node:events";
 import { Agent, request, type IncomingMessage } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import type { Logger } from "pino";
-import type { ProblemOut } from "../../protocol/http/responses.js";
-import { errorCodes, SlctError } from "../../protocol/errors.js";
-import { refusalOf } from "../problem.js";
-import type { ApiLimits } from "../rules.js";
-import { receiveBody } from "../wire/body.js";
-import { noSession } from "./sessions.js";
+import type { ProblemOut } from "../../protocol/http/responses.ts";
+import { errorCodes, SlctError } from "../../protocol/errors.ts";
+import { refusalOf } from "../problem.ts";
+import type { ApiLimits } from "../rules.ts";
+import { receiveBody } from "../wire/body.ts";
+import { noSession } from "./sessions.ts";
 
 /** This header names the node that has passed the request on, so that no other node passes it on again. */
 const passedHeader = "slct-passed-by";

@@ -4,13 +4,13 @@
  * A node and `slct host` both use this class. Each checks rights and readiness itself.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
-import { SlctError } from "../../protocol/errors.js";
-import { bearerOf } from "../access/access.js";
-import type { ApiLimits } from "../rules.js";
-import { namedWorkerOf, type Asked } from "../wire/query.js";
-import { Backlog, needed, neededBytesOf, smallBytesMax } from "./backlog.js";
-import { endOf, type End, type Opener, type SessionHost } from "./host.js";
-import { PartOutlet, ResponseOutlet, type Answering, type Parts, type SessionOutlet } from "./outlet.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { bearerOf } from "../access/access.ts";
+import type { ApiLimits } from "../rules.ts";
+import { namedWorkerOf, type Asked } from "../wire/query.ts";
+import { Backlog, needed, neededBytesOf, smallBytesMax } from "./backlog.ts";
+import { endOf, type End, type Opener, type SessionHost } from "./host.ts";
+import { PartOutlet, ResponseOutlet, type Answering, type Parts, type SessionOutlet } from "./outlet.ts";
 
 /** Sessions that the host has been asked for, and has not yet opened or refused. */
 const opensMax = 64;

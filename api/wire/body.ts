@@ -3,11 +3,11 @@
  * large.
  */
 import type { IncomingMessage } from "node:http";
-import { SlctError } from "../../protocol/errors.js";
-import { objectBytesMax } from "../../protocol/large-values.js";
-import { HttpRefusal } from "../problem.js";
-import type { ApiLimits } from "../rules.js";
-import type { Asked } from "./query.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { objectBytesMax } from "../../protocol/large-values.ts";
+import { HttpRefusal } from "../problem.ts";
+import type { ApiLimits } from "../rules.ts";
+import type { Asked } from "./query.ts";
 
 /** Undefined if the request has no body. @throws SlctError `too_large`, `unsupported_media_type` */
 export async function receiveBody(

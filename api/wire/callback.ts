@@ -2,17 +2,17 @@
  * The JSON of callbacks: the state that is sent, and the state in the response. The response means the same as a PUT
  * with the lock that was sent, except that it keeps the `Callback` if it does not name one.
  */
-import type { Command } from "../../select/command.js";
-import type { StateDelivery } from "../../select/outcome.js";
-import type { State } from "../../select/types.js";
-import { joinChunks } from "./json/writer.js";
-import { defaultLimits } from "../rules.js";
-import type { Rules } from "../rules.js";
-import { readBody } from "./checks.js";
-import { putCommand } from "./commands.js";
-import { deliveryChunks } from "./responses.js";
-import { checkSenders } from "./senders.js";
-import { refuse } from "./values.js";
+import type { Command } from "../../select/command.ts";
+import type { StateDelivery } from "../../select/outcome.ts";
+import type { State } from "../../select/types.ts";
+import { joinChunks } from "./json/writer.ts";
+import { defaultLimits } from "../rules.ts";
+import type { Rules } from "../rules.ts";
+import { readBody } from "./checks.ts";
+import { putCommand } from "./commands.ts";
+import { deliveryChunks } from "./responses.ts";
+import { checkSenders } from "./senders.ts";
+import { refuse } from "./values.ts";
 
 /** The address of a callback is checked before each call, so it is not checked here. */
 const returnedRules: Rules = { limits: defaultLimits, checkCallback: () => undefined };

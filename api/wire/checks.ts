@@ -3,10 +3,10 @@
  * and what would be right.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
-import { schemas, type BodyName, type BodyOf } from "../contract.js";
-import { fieldsOf, typeOf } from "./fields.js";
-import { parseBody, type Envelope, type JsonLimits } from "./json/reader.js";
-import { refuse } from "./values.js";
+import { schemas, type BodyName, type BodyOf } from "../contract.ts";
+import { fieldsOf, typeOf } from "./fields.ts";
+import { parseBody, type Envelope, type JsonLimits } from "./json/reader.ts";
+import { refuse } from "./values.ts";
 
 let ajv: Ajv | undefined;
 const validators = new Map<BodyName, ValidateFunction>();

@@ -4,12 +4,12 @@
  * The trace of an error is never refused: workers may send any JSON there, and the failure of an attempt matters more
  * than its trace. So a part of a wrong type is ignored, and a part that is too long is cut.
  */
-import type { WrittenError } from "../../runs/format/run.js";
-import { shortened } from "../../runs/format/values/shorten.js";
-import { causesMax, traceIn, withBoundedTrace } from "../../runs/format/values/trace.js";
-import type { BodyOf } from "../contract.js";
-import { rawOf } from "./parts.js";
-import { textOf, valueOf } from "./runs.js";
+import type { WrittenError } from "../../runs/format/run.ts";
+import { shortened } from "../../runs/format/values/shorten.ts";
+import { causesMax, traceIn, withBoundedTrace } from "../../runs/format/values/trace.ts";
+import type { BodyOf } from "../contract.ts";
+import { rawOf } from "./parts.ts";
+import { textOf, valueOf } from "./runs.ts";
 
 /** Characters of a message, and of the code of a cause. The rest is cut, because a worker could not do better. */
 const lengthMax = { message: 16 * 1024, code: 1024 } as const;

@@ -5,9 +5,9 @@
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
  * other name is ignored and reported, unless the schema allows no others.
  */
-import { schemas, type BodyName, type ResponseName, type Schema } from "../contract.js";
-import { nearest } from "../../protocol/near.js";
-import { refuse } from "./values.js";
+import { schemas, type BodyName, type ResponseName, type Schema } from "../contract.ts";
+import { nearest } from "../../protocol/near.ts";
+import { refuse } from "./values.ts";
 
 /**
  * How the value of a field is read: as JSON of the user or a list of it, as a single value, or as objects with these

@@ -1,18 +1,18 @@
 /**
  * Limits on the wire: the trait `Limit`, the needs of a take, and `Rest`, in requests and in responses.
  */
-import type { NeedOut, PlaceOut } from "../../protocol/http/responses.js";
-import { SlctError } from "../../protocol/errors.js";
-import { boundOut, countMax, keysMax } from "../../protocol/limits.js";
-import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/http/requests.js";
-import type { Rest } from "../../select/command.js";
-import type { Bound, Limit, Need, Place, Raw } from "../../select/types.js";
-import type { Rules } from "../rules.js";
-import { checkBody } from "./checks.js";
-import type { Envelope } from "./json/reader.js";
-import { present } from "../../protocol/frozen/present.js";
-import { afterMs } from "./times.js";
-import { isWhole, namePrefix, refuse, stateId } from "./values.js";
+import type { NeedOut, PlaceOut } from "../../protocol/http/responses.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { boundOut, countMax, keysMax } from "../../protocol/limits.ts";
+import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/http/requests.ts";
+import type { Rest } from "../../select/command.ts";
+import type { Bound, Limit, Need, Place, Raw } from "../../select/types.ts";
+import type { Rules } from "../rules.ts";
+import { checkBody } from "./checks.ts";
+import type { Envelope } from "./json/reader.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { afterMs } from "./times.ts";
+import { isWhole, namePrefix, refuse, stateId } from "./values.ts";
 
 /** The most limits that one take, or one `Rest`, may name. */
 const needsMax = 16;

@@ -2,8 +2,8 @@
  * Reads instants and durations. They are rounded up to whole milliseconds, so that no timer fires early. `where` names the
  * value in error messages.
  */
-import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
-import { isWhole, refuse } from "./values.js";
+import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.ts";
+import { isWhole, refuse } from "./values.ts";
 
 /** The last instant that a `Date` can hold: the year 275760. */
 const deadlineMsMax = 8.64e15;

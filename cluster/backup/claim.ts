@@ -5,11 +5,11 @@
  *
  * A claim is msgpack of `{ url, host, path, inode }`.
  */
-import { decode, encode } from "../codec.js";
-import { BackupError, ignoreBackupError } from "./errors.js";
-import type { BackupFolder } from "./folder.js";
-import { claimName } from "./names.js";
-import { hasResponse } from "./presence.js";
+import { decode, encode } from "../codec.ts";
+import { BackupError, ignoreBackupError } from "./errors.ts";
+import type { BackupFolder } from "./folder.ts";
+import { claimName } from "./names.ts";
+import { hasResponse } from "./presence.ts";
 
 /** Where a data directory is. */
 export interface DirectoryLocation {

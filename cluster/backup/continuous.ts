@@ -1,11 +1,11 @@
 /**
  * The continuous backup, as the node sees it: whether this node uploads now, its status, and the alarm.
  */
-import type { Raft } from "../../raft/raft.js";
-import type { Alarms } from "../health/alarms.js";
-import type { BackupStatus, NodeStatus } from "../links.js";
-import type { Need } from "../snapshots/kept-log.js";
-import { Uploader, type UploaderParts } from "./uploader.js";
+import type { Raft } from "../../raft/raft.ts";
+import type { Alarms } from "../health/alarms.ts";
+import type { BackupStatus, NodeStatus } from "../links.ts";
+import type { Need } from "../snapshots/kept-log.ts";
+import { Uploader, type UploaderParts } from "./uploader.ts";
 
 export interface ContinuousBackupParts extends Omit<UploaderParts, "mark" | "term"> {
   readonly raft: Pick<Raft, "leader" | "term">;

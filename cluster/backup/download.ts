@@ -4,16 +4,16 @@
  * A restore never crosses a gap, and it compares the records with the hashes that the cluster had. If it cannot reach
  * the wanted point, its error offers the last point that it can reach.
  */
-import type { Entry, Index } from "../../raft/types.js";
-import { stampOf } from "../codec.js";
-import type { StateMark } from "../links.js";
-import { ArchiveError, type ArchiveHeader, type ArchivePart } from "../snapshots/archive-format.js";
-import { readArchive } from "../snapshots/archive.js";
-import type { Incoming } from "../snapshots/incoming.js";
-import { ahead } from "./ahead.js";
-import { BackupError, DamageError } from "./errors.js";
-import type { BackupFolder, LogContent } from "./folder.js";
-import { logPrefix, snapshotName, type LogRange, type SnapshotId } from "./names.js";
+import type { Entry, Index } from "../../raft/types.ts";
+import { stampOf } from "../codec.ts";
+import type { StateMark } from "../links.ts";
+import { ArchiveError, type ArchiveHeader, type ArchivePart } from "../snapshots/archive-format.ts";
+import { readArchive } from "../snapshots/archive.ts";
+import type { Incoming } from "../snapshots/incoming.ts";
+import { ahead } from "./ahead.ts";
+import { BackupError, DamageError } from "./errors.ts";
+import type { BackupFolder, LogContent } from "./folder.ts";
+import { logPrefix, snapshotName, type LogRange, type SnapshotId } from "./names.ts";
 
 /** A position in the log. */
 export interface Point {

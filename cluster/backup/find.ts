@@ -1,12 +1,12 @@
 /**
  * Finds the backup of a cluster at a URL. Several clusters may back up to one URL, each into the folder of its ID.
  */
-import { byteCountText } from "../../runs/views/value-text.js";
-import { stampOf } from "../codec.js";
-import { pointText } from "./download.js";
-import { BackupError, ignoreBackupError } from "./errors.js";
-import { BackupFolder, type FolderOptions, type ListedLog } from "./folder.js";
-import { partsPrefixOf, type SnapshotId } from "./names.js";
+import { byteCountText } from "../../runs/views/value-text.ts";
+import { stampOf } from "../codec.ts";
+import { pointText } from "./download.ts";
+import { BackupError, ignoreBackupError } from "./errors.ts";
+import { BackupFolder, type FolderOptions, type ListedLog } from "./folder.ts";
+import { partsPrefixOf, type SnapshotId } from "./names.ts";
 
 export interface Search extends Omit<FolderOptions, "prefix" | "mark"> {
   /** Absent: the only cluster that has a backup there. */

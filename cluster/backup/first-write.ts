@@ -2,10 +2,10 @@
  * What a node checks before it first writes to its backup, besides the objects that are there (log-upload.ts).
  */
 import type { Logger } from "pino";
-import type { NodeId } from "../../raft/types.js";
-import { Claim, type DirectoryLocation } from "./claim.js";
-import { findAll } from "./find.js";
-import type { BackupFolder } from "./folder.js";
+import type { NodeId } from "../../raft/types.ts";
+import { Claim, type DirectoryLocation } from "./claim.ts";
+import { findAll } from "./find.ts";
+import type { BackupFolder } from "./folder.ts";
 
 export interface AdmissionParts {
   readonly folder: BackupFolder;

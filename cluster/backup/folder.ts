@@ -2,12 +2,12 @@
  * The backup of one cluster in an object store: reads, writes and lists its objects. It decides nothing.
  */
 import { setMaxListeners } from "node:events";
-import type { ObjectStore } from "../object-store/store.js";
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Entry, Index, Term } from "../../raft/types.js";
-import { decode, encode } from "../codec.js";
-import type { StateMark } from "../links.js";
-import { BackupError, DamageError } from "./errors.js";
+import type { ObjectStore } from "../object-store/store.ts";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { Entry, Index, Term } from "../../raft/types.ts";
+import { decode, encode } from "../codec.ts";
+import type { StateMark } from "../links.ts";
+import { BackupError, DamageError } from "./errors.ts";
 import {
   logName,
   logNameBefore,
@@ -20,9 +20,9 @@ import {
   snapshotsPrefix,
   type LogRange,
   type SnapshotId,
-} from "./names.js";
-import { questionName, type Mailbox } from "./presence.js";
-import { envelopeOf, seal, unseal, type BackupKey, type Envelope } from "./seal.js";
+} from "./names.ts";
+import { questionName, type Mailbox } from "./presence.ts";
+import { envelopeOf, seal, unseal, type BackupKey, type Envelope } from "./seal.ts";
 
 export interface FolderOptions {
   readonly store: ObjectStore;

@@ -2,9 +2,9 @@
  * Work that is repeated in the background: at most one attempt at a time, and a growing pause after failures.
  */
 import type { Logger } from "pino";
-import { StoreError } from "../object-store/store.js";
-import type { Time } from "../environment.js";
-import { BackupError } from "./errors.js";
+import { StoreError } from "../object-store/store.ts";
+import type { Time } from "../environment.ts";
+import { BackupError } from "./errors.ts";
 
 export interface JobOptions {
   /** The name under which the node's log reports this job. */

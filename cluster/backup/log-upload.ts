@@ -4,13 +4,13 @@
  * Committed entries are equal on all members. So a new leader continues behind the last object, two nodes that upload
  * at once do no harm, and no lock is needed.
  */
-import type { Entry, Index } from "../../raft/types.js";
-import { stampOf } from "../codec.js";
-import type { StateMark } from "../links.js";
-import type { LogStore, Store } from "../storage.js";
-import { BackupError, DamageError } from "./errors.js";
-import type { BackupFolder } from "./folder.js";
-import { objectEntriesMax, type LogRange } from "./names.js";
+import type { Entry, Index } from "../../raft/types.ts";
+import { stampOf } from "../codec.ts";
+import type { StateMark } from "../links.ts";
+import type { LogStore, Store } from "../storage.ts";
+import { BackupError, DamageError } from "./errors.ts";
+import type { BackupFolder } from "./folder.ts";
+import { objectEntriesMax, type LogRange } from "./names.ts";
 
 export interface LogUploadParts {
   readonly folder: BackupFolder;

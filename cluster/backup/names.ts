@@ -9,7 +9,7 @@
  *
  * A snapshot is named `<index>-<term of the node that uploaded it>-<log time>`.
  */
-import type { Index, Term } from "../../raft/types.js";
+import type { Index, Term } from "../../raft/types.ts";
 
 export interface LogRange {
   readonly first: Index;

@@ -6,8 +6,8 @@
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { StoreError, type ObjectStore } from "../object-store/store.js";
-import type { Time } from "../environment.js";
+import { StoreError, type ObjectStore } from "../object-store/store.ts";
+import type { Time } from "../environment.ts";
 
 /** The cluster and the node that a question is for. A missing field matches all. */
 export interface Addressee {

@@ -4,9 +4,9 @@
  * A restore to a time needs the last snapshot before it, and the log behind that. So the newest snapshot always stays,
  * however old it is.
  */
-import { forEachAhead } from "./ahead.js";
-import type { BackupFolder } from "./folder.js";
-import { logName, partsPrefixOf, snapshotName, type SnapshotId } from "./names.js";
+import { forEachAhead } from "./ahead.ts";
+import type { BackupFolder } from "./folder.ts";
+import { logName, partsPrefixOf, snapshotName, type SnapshotId } from "./names.ts";
 
 const deletesAtOnce = 8;
 

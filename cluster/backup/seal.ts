@@ -8,8 +8,8 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, crc32, gunzip, gzip } from "node:zlib";
-import type { PeerKey } from "../peers/keys.js";
-import { BackupError, DamageError } from "./errors.js";
+import type { PeerKey } from "../peers/keys.ts";
+import { BackupError, DamageError } from "./errors.ts";
 
 /** A key file has the format of `--peer-key-file`. */
 export type BackupKey = PeerKey;

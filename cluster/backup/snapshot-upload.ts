@@ -5,16 +5,16 @@
  * leader left unfinished, or what somebody has deleted.
  */
 import type { Logger } from "pino";
-import type { Index, Term } from "../../raft/types.js";
-import type { Time } from "../environment.js";
-import type { ArchiveHeader } from "../snapshots/archive-format.js";
-import { writeArchive } from "../snapshots/archive.js";
-import type { ReadView, Store } from "../storage.js";
-import { restFor } from "../store/range.js";
-import { DamageError } from "./errors.js";
-import type { BackupFolder, SnapshotContent } from "./folder.js";
-import { parseSnapshotName, partsPrefix, snapshotName, type SnapshotId } from "./names.js";
-import { deleteAll } from "./retention.js";
+import type { Index, Term } from "../../raft/types.ts";
+import type { Time } from "../environment.ts";
+import type { ArchiveHeader } from "../snapshots/archive-format.ts";
+import { writeArchive } from "../snapshots/archive.ts";
+import type { ReadView, Store } from "../storage.ts";
+import { restFor } from "../store/range.ts";
+import { DamageError } from "./errors.ts";
+import type { BackupFolder, SnapshotContent } from "./folder.ts";
+import { parseSnapshotName, partsPrefix, snapshotName, type SnapshotId } from "./names.ts";
+import { deleteAll } from "./retention.ts";
 
 export interface SnapshotUploadParts {
   readonly folder: BackupFolder;

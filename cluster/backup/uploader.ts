@@ -3,17 +3,17 @@
  * upload the log, upload and check snapshots, and delete what has expired. No request ever waits for them.
  */
 import type { Logger } from "pino";
-import type { ObjectStore } from "../object-store/store.js";
-import type { Entry, Index, NodeId } from "../../raft/types.js";
-import type { Time } from "../environment.js";
-import { Admission, type AdmissionParts } from "./first-write.js";
-import { BackupFolder } from "./folder.js";
-import { Job, type Problem } from "./job.js";
-import { LogUpload, type LogUploadParts } from "./log-upload.js";
-import { Presence, type Addressee } from "./presence.js";
-import { deleteExpired } from "./retention.js";
-import type { BackupKey } from "./seal.js";
-import { SnapshotUpload, type SnapshotUploadParts } from "./snapshot-upload.js";
+import type { ObjectStore } from "../object-store/store.ts";
+import type { Entry, Index, NodeId } from "../../raft/types.ts";
+import type { Time } from "../environment.ts";
+import { Admission, type AdmissionParts } from "./first-write.ts";
+import { BackupFolder } from "./folder.ts";
+import { Job, type Problem } from "./job.ts";
+import { LogUpload, type LogUploadParts } from "./log-upload.ts";
+import { Presence, type Addressee } from "./presence.ts";
+import { deleteExpired } from "./retention.ts";
+import type { BackupKey } from "./seal.ts";
+import { SnapshotUpload, type SnapshotUploadParts } from "./snapshot-upload.ts";
 
 /** Where a cluster backs up to, and how. */
 export interface BackupTarget {

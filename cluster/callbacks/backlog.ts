@@ -4,9 +4,9 @@
  * The nodes share them by the hash of their IDs, so two nodes seldom want the same state. If they do, the log decides.
  * Receivers take turns: first the hosts, then the URLs of each host. For one URL the order is that of polls.
  */
-import { Treap } from "../../select/leases/pending.js";
-import type { State, StateId } from "../../select/types.js";
-import { receiverOf, type ReceiverSlot, type Receiver, type Receivers } from "./receivers.js";
+import { Treap } from "../../select/leases/pending.ts";
+import type { State, StateId } from "../../select/types.ts";
+import { receiverOf, type ReceiverSlot, type Receiver, type Receivers } from "./receivers.ts";
 
 interface Waiting extends Receiver {
   readonly id: StateId;

@@ -8,11 +8,11 @@
 import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { isIP, type LookupFunction, type Socket } from "node:net";
-import { SlctError } from "../../protocol/errors.js";
-import type { Resolve } from "./dns.js";
-import { bareHost, hostOf, type Allow } from "../../protocol/addresses.js";
-import { checkCallbackUrl, checkResolved } from "./guard.js";
-import { failureOf, readRetryAfter } from "./failure.js";
+import { SlctError } from "../../protocol/errors.ts";
+import type { Resolve } from "./dns.ts";
+import { bareHost, hostOf, type Allow } from "../../protocol/addresses.ts";
+import { checkCallbackUrl, checkResolved } from "./guard.ts";
+import { failureOf, readRetryAfter } from "./failure.ts";
 
 export type CallResult =
   /** 200 or 201 with a body. */

@@ -5,22 +5,22 @@
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
-import { holdOf } from "../../select/leases/pending.js";
-import { keys } from "../../select/keys.js";
-import type { Engine } from "../../select/machine.js";
-import type { Applied, StateDelivery } from "../../select/outcome.js";
-import type { Command } from "../../select/command.js";
-import type { Meta, Ref, State } from "../../select/types.js";
-import { isRising } from "../../migrations/version.js";
-import type { NodeConfig } from "../config.js";
-import { pause } from "../environment.js";
-import type { ReplicaContext } from "../replica-context.js";
-import type { Store } from "../storage.js";
-import { Claims } from "./claims.js";
-import { readRestore, type Restore } from "../../select/restore.js";
-import { Dispatcher } from "./dispatcher.js";
-import { Reports } from "./reports.js";
-import { Sign } from "./sign.js";
+import { holdOf } from "../../select/leases/pending.ts";
+import { keys } from "../../select/keys.ts";
+import type { Engine } from "../../select/machine.ts";
+import type { Applied, StateDelivery } from "../../select/outcome.ts";
+import type { Command } from "../../select/command.ts";
+import type { Meta, Ref, State } from "../../select/types.ts";
+import { isRising } from "../../migrations/version.ts";
+import type { NodeConfig } from "../config.ts";
+import { pause } from "../environment.ts";
+import type { ReplicaContext } from "../replica-context.ts";
+import type { Store } from "../storage.ts";
+import { Claims } from "./claims.ts";
+import { readRestore, type Restore } from "../../select/restore.ts";
+import { Dispatcher } from "./dispatcher.ts";
+import { Reports } from "./reports.ts";
+import { Sign } from "./sign.ts";
 
 export interface CallbacksOptions {
   readonly context: ReplicaContext & {

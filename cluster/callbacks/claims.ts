@@ -4,13 +4,13 @@
  * The node claims only the states that it can call at once. A state that waits for a slow or dead receiver stays
  * pending, and costs no entries in the log.
  */
-import type { Command } from "../../select/command.js";
-import type { StateDelivery } from "../../select/outcome.js";
-import type { State, StateId } from "../../select/types.js";
-import { pause, type Cancel, type Time } from "../environment.js";
-import type { Committed } from "../node.js";
-import { Backlog } from "./backlog.js";
-import { receiverOf, type ReceiverSlot, type Receivers } from "./receivers.js";
+import type { Command } from "../../select/command.ts";
+import type { StateDelivery } from "../../select/outcome.ts";
+import type { State, StateId } from "../../select/types.ts";
+import { pause, type Cancel, type Time } from "../environment.ts";
+import type { Committed } from "../node.ts";
+import { Backlog } from "./backlog.ts";
+import { receiverOf, type ReceiverSlot, type Receivers } from "./receivers.ts";
 
 export interface ClaimsOptions {
   readonly self: string;

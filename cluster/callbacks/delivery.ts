@@ -5,20 +5,20 @@
  * proposed, the lease ends, and the state is delivered again.
  */
 import { setMaxListeners } from "node:events";
-import { SlctError } from "../../protocol/errors.js";
-import { InvariantError } from "../../protocol/frozen/invariant.js";
-import type { Command } from "../../select/command.js";
-import type { StateDelivery, Outcome } from "../../select/outcome.js";
-import type { State } from "../../select/types.js";
-import type { CallbackConfig } from "../config.js";
-import { failpoint } from "../failpoint.js";
-import type { Committed } from "../node.js";
-import { Caller, type CallResult } from "./call.js";
-import { createResolve, type Resolve } from "./dns.js";
-import { sanitise } from "./failure.js";
-import { parseAllow } from "./guard.js";
-import type { ReceiverSlot, SlotEnd, Receivers } from "./receivers.js";
-import { parseSecret, webhookHeaders, webhookId, type WebhookSecret } from "./webhook.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { InvariantError } from "../../protocol/frozen/invariant.ts";
+import type { Command } from "../../select/command.ts";
+import type { StateDelivery, Outcome } from "../../select/outcome.ts";
+import type { State } from "../../select/types.ts";
+import type { CallbackConfig } from "../config.ts";
+import { failpoint } from "../failpoint.ts";
+import type { Committed } from "../node.ts";
+import { Caller, type CallResult } from "./call.ts";
+import { createResolve, type Resolve } from "./dns.ts";
+import { sanitise } from "./failure.ts";
+import { parseAllow } from "./guard.ts";
+import type { ReceiverSlot, SlotEnd, Receivers } from "./receivers.ts";
+import { parseSecret, webhookHeaders, webhookId, type WebhookSecret } from "./webhook.ts";
 
 /**
  * How a delivery ended, as the metrics label it. `lost`: its lease ended first, or the cluster did not take the result.

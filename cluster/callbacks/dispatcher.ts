@@ -1,9 +1,9 @@
 /**
  * The callback dispatcher of a node: makes the calls for the states that were delivered to it.
  */
-import type { StateDelivery } from "../../select/outcome.js";
-import { Delivery, type DeliveryOptions } from "./delivery.js";
-import { Receivers, type ReceiverSlot } from "./receivers.js";
+import type { StateDelivery } from "../../select/outcome.ts";
+import { Delivery, type DeliveryOptions } from "./delivery.ts";
+import { Receivers, type ReceiverSlot } from "./receivers.ts";
 
 export interface DispatcherOptions extends DeliveryOptions {
   /** A call has ended, so there may be room for another one. */

@@ -1,8 +1,8 @@
 /**
  * Finds the addresses of the host of a callback, so that the guard can check all of them.
  */
-import { isLocalName } from "../../protocol/addresses.js";
-import { addressesOf } from "../lookup.js";
+import { isLocalName } from "../../protocol/addresses.ts";
+import { addressesOf } from "../lookup.ts";
 
 /** @throws Error with a `code` of node:dns if there is no address */
 export type Resolve = (host: string) => Promise<readonly string[]>;

@@ -4,7 +4,7 @@
  * The texts are stored with the state and shown to its owner, so they must not reveal the network of the service or
  * repeat parts of a response.
  */
-import { SlctError } from "../../protocol/errors.js";
+import { SlctError } from "../../protocol/errors.ts";
 
 export interface Failure {
   readonly text: string;

@@ -2,8 +2,8 @@
  * Applies the rules of protocol/addresses.ts to callbacks, twice. When a URL is stored, nothing is resolved. At each
  * call, all addresses of its host are checked.
  */
-import { admitsAddresses, admitsHost, hostOf, readAllow, type Allow } from "../../protocol/addresses.js";
-import { SlctError } from "../../protocol/errors.js";
+import { admitsAddresses, admitsHost, hostOf, readAllow, type Allow } from "../../protocol/addresses.ts";
+import { SlctError } from "../../protocol/errors.ts";
 
 const uriCharsMax = 2048;
 

@@ -9,7 +9,7 @@
  * After several calls in a row that could not connect, a host is not called for a while. Then one call tries it. Only if
  * that one fails, the next pause is longer: calls that run at the same time fail for the same reason.
  */
-import type { State } from "../../select/types.js";
+import type { State } from "../../select/types.ts";
 
 export interface ReceiversOptions {
   /** The most calls at the same time. */

@@ -2,10 +2,10 @@
  * Tells the operator, in the log of the node, which receivers cannot be reached and whose states were paused.
  */
 import type { Logger } from "pino";
-import { isOutOfAttempts } from "../../runs/format/pauses.js";
-import type { State } from "../../select/types.js";
-import type { Cancel, Time } from "../environment.js";
-import { receiverOf } from "./receivers.js";
+import { isOutOfAttempts } from "../../runs/format/pauses.ts";
+import type { State } from "../../select/types.ts";
+import type { Cancel, Time } from "../environment.ts";
+import { receiverOf } from "./receivers.ts";
 
 export interface ReportsOptions {
   readonly logger: Pick<Logger, "info" | "warn">;

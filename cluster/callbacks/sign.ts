@@ -1,10 +1,10 @@
 /**
  * Shows the other nodes that this node makes callbacks: it keeps one poll parked in the log, which gets no states.
  */
-import type { Command } from "../../select/command.js";
-import type { Ref } from "../../select/types.js";
-import { pause, type Time } from "../environment.js";
-import type { Committed } from "../node.js";
+import type { Command } from "../../select/command.ts";
+import type { Ref } from "../../select/types.ts";
+import { pause, type Time } from "../environment.ts";
+import type { Committed } from "../node.ts";
 
 export interface SignOptions {
   readonly leaseMs: () => number;

@@ -10,8 +10,8 @@ import { mkdir, open, rename } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
-import { failpoint } from "../failpoint.js";
-import { isMissing } from "./storage-error.js";
+import { failpoint } from "../failpoint.ts";
+import { isMissing } from "./storage-error.ts";
 
 /** The folder in which an embedded node keeps large values, and a restore puts them. It is no part of the log or the records. */
 export const ownValuesName = "large-values";

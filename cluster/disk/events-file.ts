@@ -4,8 +4,8 @@
  * The file is valid for one applied index. After a crash the node has another applied index and ignores the file.
  */
 import { join } from "node:path";
-import type { Event } from "../node.js";
-import { readIfThere, replaceFileLater } from "./directory.js";
+import type { Event } from "../node.ts";
+import { readIfThere, replaceFileLater } from "./directory.ts";
 
 /** Events after the index `floor`, up to `applied`. */
 export interface KeptEvents {

@@ -7,8 +7,8 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { readIfThere, replaceFile } from "./directory.js";
-import type { Address, Index } from "../../raft/types.js";
+import { readIfThere, replaceFile } from "./directory.ts";
+import type { Address, Index } from "../../raft/types.ts";
 
 export const identityName = "identity.json";
 

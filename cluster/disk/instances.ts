@@ -7,8 +7,8 @@
  * until it joins under a new id.
  */
 import { join } from "node:path";
-import type { Index, NodeId } from "../../raft/types.js";
-import { readIfThere, replaceFile, replaceFileLater } from "./directory.js";
+import type { Index, NodeId } from "../../raft/types.ts";
+import { readIfThere, replaceFile, replaceFileLater } from "./directory.ts";
 
 /** The progress of the members is written at most this often. A copy of a directory that is newer than this may not be noticed. */
 const progressMs = 30_000;

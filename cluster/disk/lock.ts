@@ -9,8 +9,8 @@
 import { join } from "node:path";
 import type { ClassicLevel } from "classic-level";
 import { Level } from "level";
-import { makeDirectory } from "./directory.js";
-import { StorageError, storageErrorKind } from "./storage-error.js";
+import { makeDirectory } from "./directory.ts";
+import { StorageError, storageErrorKind } from "./storage-error.ts";
 
 export const lockName = "process-lock";
 

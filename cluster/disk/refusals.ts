@@ -5,9 +5,9 @@
  * as they start while that member is away.
  */
 import { join } from "node:path";
-import type { NodeId } from "../../raft/types.js";
-import { bans, type Ban } from "../links.js";
-import { readIfThere, replaceFile } from "./directory.js";
+import type { NodeId } from "../../raft/types.ts";
+import { bans, type Ban } from "../links.ts";
+import { readIfThere, replaceFile } from "./directory.ts";
 
 export class Refusals {
   /** The file of the refusals. Undefined if they are kept only in memory. */

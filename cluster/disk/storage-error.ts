@@ -3,7 +3,7 @@
  *
  * Errors of LevelDB and of the file system are translated to it: {@link storageErrorKind} decides what they mean.
  */
-import { InvariantError } from "../../protocol/frozen/invariant.js";
+import { InvariantError } from "../../protocol/frozen/invariant.ts";
 
 /**
  * `corrupt`: data that was durable is damaged or missing. `newer`: the data have a format that this program does not know.

@@ -4,7 +4,7 @@
  * They are shown in `GET /cluster`, in the metrics and in the log. Meaning and remedy of each kind: docs/operations.md.
  */
 import type { Logger } from "pino";
-import type { AlarmKind, Alarm } from "../links.js";
+import type { AlarmKind, Alarm } from "../links.ts";
 
 export interface AlarmsOptions {
   readonly logger: Pick<Logger, "warn" | "info">;

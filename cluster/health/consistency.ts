@@ -5,10 +5,10 @@
  * entry when no more come. Each sends its newest hash with its status. A replica that is behind keeps the hashes of the
  * others for some minutes and compares them when it reaches their index.
  */
-import type { Index, NodeId } from "../../raft/types.js";
-import type { Alarms } from "./alarms.js";
-import type { Store } from "../storage.js";
-import type { StateMark } from "../links.js";
+import type { Index, NodeId } from "../../raft/types.ts";
+import type { Alarms } from "./alarms.ts";
+import type { Store } from "../storage.ts";
+import type { StateMark } from "../links.ts";
 
 export interface ConsistencyOptions {
   readonly self: NodeId;

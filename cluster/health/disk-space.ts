@@ -6,8 +6,8 @@
  * decides which commands the leader then refuses.
  */
 import { statfs } from "node:fs/promises";
-import type { Alarms } from "./alarms.js";
-import type { Time } from "../environment.js";
+import type { Alarms } from "./alarms.ts";
+import type { Time } from "../environment.ts";
 
 /** The file system of the data directory. */
 export interface Space {

@@ -1,8 +1,8 @@
 /**
  * The alarms about the files that a node reads again: one of them is wrong, or the members have different tokens.
  */
-import type { NodeId } from "../../raft/types.js";
-import type { Alarms } from "./alarms.js";
+import type { NodeId } from "../../raft/types.ts";
+import type { Alarms } from "./alarms.ts";
 
 export interface FileStatus {
   /** A message that says which file is wrong, and why. Undefined if all files are right. */

@@ -1,7 +1,7 @@
 /**
  * Reads the whole store again and again in the background, to find a damaged disk before a request needs the data.
  */
-import type { Time } from "../environment.js";
+import type { Time } from "../environment.ts";
 
 export interface ScrubOptions {
   /** Reads all records, in at most `share` of the time. Rejects on damage, which the store reports itself. */

@@ -1,14 +1,14 @@
 /**
  * Inspects one channel: its traffic, its two queues, and its buffer. Every name is a channel.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { Buffered } from "../../select/channels/chan.js";
-import { nameOf } from "../../select/states/history.js";
-import { keys } from "../../select/keys.js";
-import type { Steps } from "../../select/txn.js";
-import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/http/inspection.js";
-import { usersOf } from "./partners.js";
-import type { Paging, Reader } from "./reader.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Buffered } from "../../select/channels/chan.ts";
+import { nameOf } from "../../select/states/history.ts";
+import { keys } from "../../select/keys.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/http/inspection.ts";
+import { usersOf } from "./partners.ts";
+import type { Paging, Reader } from "./reader.ts";
 
 /** The response shows only this many bytes of a value in the buffer. */
 const shownBytesMax = 1024;

@@ -1,21 +1,21 @@
 /**
  * What a survey of many records says about each: whether it needs a person, and to which group of waits it belongs.
  */
-import { isEnded } from "../../select/states/draft.js";
-import type { Steps } from "../../select/txn.js";
-import type { Chan, State } from "../../select/types.js";
-import type { FindingOut, GroupOut, WaitOut } from "../../protocol/http/inspection.js";
+import { isEnded } from "../../select/states/draft.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { Chan, State } from "../../select/types.ts";
+import type { FindingOut, GroupOut, WaitOut } from "../../protocol/http/inspection.ts";
 
-import { gaveUp } from "../../runs/format/pauses.js";
-import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { waitersOf } from "./channel.js";
-import { mayHaveFailedCompensation } from "../../migrations/compensations.js";
-import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.js";
-import { usualPartners } from "./partners.js";
-import { findingOf, isOutcome, membersMax, problemIn } from "./problems.js";
-import type { Reader } from "./reader.js";
-import { errorOf, sinceOf } from "./state.js";
-import { groupOf } from "./traffic.js";
+import { gaveUp } from "../../runs/format/pauses.ts";
+import { isOfLimit } from "../../protocol/frozen/limits.ts";
+import { waitersOf } from "./channel.ts";
+import { mayHaveFailedCompensation } from "../../migrations/compensations.ts";
+import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.ts";
+import { usualPartners } from "./partners.ts";
+import { findingOf, isOutcome, membersMax, problemIn } from "./problems.ts";
+import type { Reader } from "./reader.ts";
+import { errorOf, sinceOf } from "./state.ts";
+import { groupOf } from "./traffic.ts";
 
 export interface Survey {
   readonly prefix: string;

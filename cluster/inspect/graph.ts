@@ -4,14 +4,14 @@
  * Any one case wakes a state. So a cycle counts only if no known partner that can be reached from it is able to act (a
  * knot, in the OR model of deadlocks).
  */
-import { isEnded } from "../../select/states/draft.js";
-import { keys } from "../../select/keys.js";
-import type { Steps } from "../../select/txn.js";
-import type { Select, State } from "../../select/types.js";
-import type { FindingOut, LinkOut, WaitOut } from "../../protocol/http/inspection.js";
-import { isRoutine, partnersOf } from "./partners.js";
-import type { Reader } from "./reader.js";
-import { takeWaitOf, waitsOnlyForHolders } from "./takes.js";
+import { isEnded } from "../../select/states/draft.ts";
+import { keys } from "../../select/keys.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { Select, State } from "../../select/types.ts";
+import type { FindingOut, LinkOut, WaitOut } from "../../protocol/http/inspection.ts";
+import { isRoutine, partnersOf } from "./partners.ts";
+import type { Reader } from "./reader.ts";
+import { takeWaitOf, waitsOnlyForHolders } from "./takes.ts";
 
 /** The most cases that are read of one state, and the most links that one search follows. */
 const casesMax = 1000;

@@ -4,12 +4,12 @@
  * The others are looked for among the callers of the runs in its queue. That needs a scan, so a search first assumes that the
  * named holders are all. Only if it then finds a problem does the node read the queues, and search again.
  */
-import { resultChannel } from "../../protocol/frozen/names.js";
-import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.js";
-import { listKey } from "../../select/limits/lists.js";
-import { poolId } from "../../select/limits/types.js";
-import type { StateId } from "../../select/types.js";
-import type { Reader } from "./reader.js";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.ts";
+import { listKey } from "../../select/limits/lists.ts";
+import { poolId } from "../../select/limits/types.ts";
+import type { StateId } from "../../select/types.ts";
+import type { Reader } from "./reader.ts";
 
 export class Holders {
   /** The queues on which the search has made an assumption, each as the beginning of the keys of its rows. */

@@ -1,9 +1,9 @@
 /**
  * The holds of the engine, as the API shows them.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { HoldOut } from "../../protocol/http/holds.js";
-import type { Hold } from "../../select/leases/pending.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { HoldOut } from "../../protocol/http/holds.ts";
+import type { Hold } from "../../select/leases/pending.ts";
 
 export function holdsOut(holds: readonly Hold[]): HoldOut[] {
   return holds.map(({ scope, sinceMs, reason, isOfRestore }) =>

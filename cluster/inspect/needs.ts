@@ -2,16 +2,16 @@
  * Finds which runs must continue before a select of a run can fire. Unlike partners.ts, this file does not guess: it
  * knows only the channels and the places of the SDK.
  */
-import { cancelSelect, namespaceOf, resultOwner } from "../../protocol/frozen/names.js";
-import { inboxChannel, isReplyOf, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { isSchedule } from "../../runs/views/waiting.js";
-import { dataOf } from "../../select/states/data.js";
-import { keys } from "../../select/keys.js";
-import type { Case, Raw, Select, State } from "../../select/types.js";
-import type { Holders } from "./holders.js";
-import { partnersOf } from "./partners.js";
-import type { Reader } from "./reader.js";
-import { takeWaitOf } from "./takes.js";
+import { cancelSelect, namespaceOf, resultOwner } from "../../protocol/frozen/names.ts";
+import { inboxChannel, isReplyOf, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.ts";
+import { isSchedule } from "../../runs/views/waiting.ts";
+import { dataOf } from "../../select/states/data.ts";
+import { keys } from "../../select/keys.ts";
+import type { Case, Raw, Select, State } from "../../select/types.ts";
+import type { Holders } from "./holders.ts";
+import { partnersOf } from "./partners.ts";
+import type { Reader } from "./reader.ts";
+import { takeWaitOf } from "./takes.ts";
 
 /** The case can fire when one of these runs continues. */
 export interface Need {

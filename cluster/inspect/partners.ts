@@ -2,15 +2,15 @@
  * Finds who could serve a waiting case. The cluster does not know the code of a workflow, so each partner comes with
  * its evidence, and only the strongest kind of evidence counts.
  */
-import { dataOf } from "../../select/states/data.js";
-import { entriesOf } from "../../select/states/journal.js";
-import { chanIn } from "../../select/states/packed.js";
-import { cancelChannel, namespaceOf, resultChannel } from "../../protocol/frozen/names.js";
-import { inboxChannel, isEndChannel, isHeartbeatOf, isMessage, isPrivateTo, ownerOf } from "../../protocol/names.js";
-import type { State, Waiter } from "../../select/types.js";
-import type { PartnerOut } from "../../protocol/http/inspection.js";
-import type { Reader } from "./reader.js";
-import { usersMax } from "./traffic.js";
+import { dataOf } from "../../select/states/data.ts";
+import { entriesOf } from "../../select/states/journal.ts";
+import { chanIn } from "../../select/states/packed.ts";
+import { cancelChannel, namespaceOf, resultChannel } from "../../protocol/frozen/names.ts";
+import { inboxChannel, isEndChannel, isHeartbeatOf, isMessage, isPrivateTo, ownerOf } from "../../protocol/names.ts";
+import type { State, Waiter } from "../../select/types.ts";
+import type { PartnerOut } from "../../protocol/http/inspection.ts";
+import type { Reader } from "./reader.ts";
+import { usersMax } from "./traffic.ts";
 
 type CasePosition = Pick<Waiter, "chan" | "side">;
 type Evidence = (reader: Reader, state: State, position: CasePosition) => readonly PartnerOut[];

@@ -2,28 +2,28 @@
  * Findings about runs. runs/views/problem.ts says why a run does not continue, and this file converts the records for
  * it.
  */
-import { readHolds } from "../../select/leases/holds.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Json, StateOut } from "../../protocol/http/responses.js";
-import { holdAt } from "../../protocol/http/holds.js";
-import type { FindingOut } from "../../protocol/http/inspection.js";
-import { markLabel } from "../../protocol/labels.js";
-import { mayHaveFailedCompensation } from "../../migrations/compensations.js";
-import { owedLabel, resultChannel, splitId } from "../../protocol/frozen/names.js";
-import { findingAttempt } from "../../runs/format/attempts.js";
-import { owedBy } from "../../runs/format/repairs/owed.js";
-import { isDecided } from "../../runs/views/outcome.js";
-import { owedOf, problemOf, stallOf } from "../../runs/views/problem.js";
-import { readRetrySelect, type WrittenError } from "../../runs/format/run.js";
-import type { RunProblemOut, WorkerOut } from "../../protocol/http/runs.js";
-import { isEnd, viewOf } from "../../runs/views/summary.js";
-import { dataOf } from "../../select/states/data.js";
-import { isEnded } from "../../select/states/draft.js";
-import type { Steps } from "../../select/txn.js";
-import type { State } from "../../select/types.js";
-import { holdsOut } from "./holds.js";
-import type { Reader } from "./reader.js";
-import { sinceOf } from "./state.js";
+import { readHolds } from "../../select/leases/holds.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json, StateOut } from "../../protocol/http/responses.ts";
+import { holdAt } from "../../protocol/http/holds.ts";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
+import { markLabel } from "../../protocol/labels.ts";
+import { mayHaveFailedCompensation } from "../../migrations/compensations.ts";
+import { owedLabel, resultChannel, splitId } from "../../protocol/frozen/names.ts";
+import { findingAttempt } from "../../runs/format/attempts.ts";
+import { owedBy } from "../../runs/format/repairs/owed.ts";
+import { isDecided } from "../../runs/views/outcome.ts";
+import { owedOf, problemOf, stallOf } from "../../runs/views/problem.ts";
+import { readRetrySelect, type WrittenError } from "../../runs/format/run.ts";
+import type { RunProblemOut, WorkerOut } from "../../protocol/http/runs.ts";
+import { isEnd, viewOf } from "../../runs/views/summary.ts";
+import { dataOf } from "../../select/states/data.ts";
+import { isEnded } from "../../select/states/draft.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { State } from "../../select/types.ts";
+import { holdsOut } from "./holds.ts";
+import type { Reader } from "./reader.ts";
+import { sinceOf } from "./state.ts";
 
 /** Runs or senders that a finding names. */
 export const membersMax = 10;

@@ -4,15 +4,15 @@
  *
  * The node applies entries between the steps of an inspection, so any record may be gone in the next step.
  */
-import { chanSeen } from "../../select/channels/chan.js";
-import { changesOf, type Change } from "../../select/states/history.js";
-import { keys } from "../../select/keys.js";
-import { chanIn } from "../../select/states/packed.js";
-import { plainRequest } from "../../select/types.js";
-import type { Chan, State, Waiter } from "../../select/types.js";
-import type { View } from "../../select/view.js";
-import type { PartyOut, WaitOut } from "../../protocol/http/inspection.js";
-import { groupOf, type Side, type Traffic } from "./traffic.js";
+import { chanSeen } from "../../select/channels/chan.ts";
+import { changesOf, type Change } from "../../select/states/history.ts";
+import { keys } from "../../select/keys.ts";
+import { chanIn } from "../../select/states/packed.ts";
+import { plainRequest } from "../../select/types.ts";
+import type { Chan, State, Waiter } from "../../select/types.ts";
+import type { View } from "../../select/view.ts";
+import type { PartyOut, WaitOut } from "../../protocol/http/inspection.ts";
+import { groupOf, type Side, type Traffic } from "./traffic.ts";
 
 /** The most work for one step, for a page, and for a request. The unit is the read of a small record. */
 const stepWork = 200;

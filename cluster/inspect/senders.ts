@@ -1,5 +1,5 @@
 /** A map whose key is the sender of a worker heartbeat, and that also finds all senders with one name of a worker. */
-import { senderOf, type WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
+import { senderOf, type WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.ts";
 
 export class BySender<T extends { readonly heartbeat: WorkerHeartbeat }> {
   readonly #byWorker = new Map<string, readonly T[]>();

@@ -1,12 +1,12 @@
 /**
  * The finding about signals that wait for a run which does not exist. api/handlers/runs/early-signals.ts gives them a keeper.
  */
-import type { FindingOut } from "../../protocol/http/inspection.js";
-import { keptFor } from "../../protocol/names.js";
-import { dueOf } from "../../select/keys.js";
-import type { State } from "../../select/types.js";
-import type { Survey } from "./findings.js";
-import type { Reader } from "./reader.js";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
+import { keptFor } from "../../protocol/names.ts";
+import { dueOf } from "../../select/keys.ts";
+import type { State } from "../../select/types.ts";
+import type { Survey } from "./findings.ts";
+import type { Reader } from "./reader.ts";
 
 const hourMs = 3_600_000;
 const decoder = new TextDecoder();

@@ -1,16 +1,16 @@
 /**
  * Inspects one state: why it does not continue, and what has happened to it.
  */
-import { present } from "../../protocol/frozen/present.js";
-import { dataOf } from "../../select/states/data.js";
-import type { Change } from "../../select/states/history.js";
-import { keys } from "../../select/keys.js";
-import type { Steps } from "../../select/txn.js";
-import type { State, Waiter } from "../../select/types.js";
-import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/http/inspection.js";
-import { errorMessageOf } from "../../runs/format/run.js";
-import { deadlockOf, reachOf, waitsOf } from "./graph.js";
-import type { Paging, Reader } from "./reader.js";
+import { present } from "../../protocol/frozen/present.ts";
+import { dataOf } from "../../select/states/data.ts";
+import type { Change } from "../../select/states/history.ts";
+import { keys } from "../../select/keys.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { State, Waiter } from "../../select/types.ts";
+import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/http/inspection.ts";
+import { errorMessageOf } from "../../runs/format/run.ts";
+import { deadlockOf, reachOf, waitsOf } from "./graph.ts";
+import type { Paging, Reader } from "./reader.ts";
 
 export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   const { id, status, lock, delayed, callback, paused, heldBy } = state;

@@ -4,17 +4,17 @@
  * A run is blocked if it is missing, is paused or lacks a handler, or if it has only such waits itself. Runs that wait for each
  * other are all blocked, so the search begins with all runs as blocked, and releases those that can continue.
  */
-import { isOperation } from "../../runs/format/format.js";
-import { cancelSelect } from "../../protocol/frozen/names.js";
-import { isUnknownHandler, terminatingReason } from "../../runs/format/pauses.js";
-import { returnedIn } from "../../runs/format/run.js";
-import type { RunProblemOut } from "../../protocol/http/runs.js";
-import { shortened } from "../../runs/format/values/shorten.js";
-import type { Steps } from "../../select/txn.js";
-import type { State } from "../../select/types.js";
-import type { Holders } from "./holders.js";
-import { waitsOfSchedule, waitsWithNeeds, type Need, type Wait } from "./needs.js";
-import type { Reader } from "./reader.js";
+import { isOperation } from "../../runs/format/format.ts";
+import { cancelSelect } from "../../protocol/frozen/names.ts";
+import { isUnknownHandler, terminatingReason } from "../../runs/format/pauses.ts";
+import { returnedIn } from "../../runs/format/run.ts";
+import type { RunProblemOut } from "../../protocol/http/runs.ts";
+import { shortened } from "../../runs/format/values/shorten.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { State } from "../../select/types.ts";
+import type { Holders } from "./holders.ts";
+import { waitsOfSchedule, waitsWithNeeds, type Need, type Wait } from "./needs.ts";
+import type { Reader } from "./reader.ts";
 
 /** Runs that a message names, and characters of the reason of a pause. */
 const namedMax = 6;

@@ -1,17 +1,17 @@
 /**
  * What a take waits for: the limit in whose queue it stands, its position there, and the holders of that limit.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.js";
-import { keys } from "../../select/keys.js";
-import { listKey, positionOf } from "../../select/limits/lists.js";
-import { holdersMax } from "../../select/limits/place.js";
-import { boundOf } from "../../select/limits/pool.js";
-import { currentNeed } from "../../select/limits/ticket.js";
-import { poolId, type Pool, type Ticket } from "../../select/limits/types.js";
-import type { Need, Select, State } from "../../select/types.js";
-import { existing } from "./partners.js";
-import type { Reader } from "./reader.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.ts";
+import { keys } from "../../select/keys.ts";
+import { listKey, positionOf } from "../../select/limits/lists.ts";
+import { holdersMax } from "../../select/limits/place.ts";
+import { boundOf } from "../../select/limits/pool.ts";
+import { currentNeed } from "../../select/limits/ticket.ts";
+import { poolId, type Pool, type Ticket } from "../../select/limits/types.ts";
+import type { Need, Select, State } from "../../select/types.ts";
+import { existing } from "./partners.ts";
+import type { Reader } from "./reader.ts";
 
 export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut {
   const wait = { Select: select.id, Case: at, Op: "take", Partners: [] } as const;

@@ -4,8 +4,8 @@
  * This knowledge is only in memory and bounded, because a channel without a buffer must leave no record. The engine
  * never reads it.
  */
-import type { Effect } from "../../select/outcome.js";
-import { namespaceOf } from "../../protocol/frozen/names.js";
+import type { Effect } from "../../select/outcome.ts";
+import { namespaceOf } from "../../protocol/frozen/names.ts";
 
 type Moved = Extract<Effect, { kind: "moved" }>;
 

@@ -1,17 +1,17 @@
 /**
  * The findings about signals and values whose send has succeeded, and that no code has dealt with.
  */
-import { splitId } from "../../protocol/frozen/names.js";
-import type { FindingOut } from "../../protocol/http/inspection.js";
-import { inboxName } from "../../protocol/names.js";
-import { countText } from "../../runs/views/phrase.js";
-import type { Buffered } from "../../select/channels/chan.js";
-import { keys } from "../../select/keys.js";
-import { unreadIn } from "../../select/rows.js";
-import { isEnded } from "../../select/states/draft.js";
-import type { Chan, State } from "../../select/types.js";
-import type { Survey } from "./findings.js";
-import type { Reader } from "./reader.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
+import { inboxName } from "../../protocol/names.ts";
+import { countText } from "../../runs/views/phrase.ts";
+import type { Buffered } from "../../select/channels/chan.ts";
+import { keys } from "../../select/keys.ts";
+import { unreadIn } from "../../select/rows.ts";
+import { isEnded } from "../../select/states/draft.ts";
+import type { Chan, State } from "../../select/types.ts";
+import type { Survey } from "./findings.ts";
+import type { Reader } from "./reader.ts";
 
 /** A returned value usually meets its next receiver at once, so only a long wait needs a person. */
 const returnedMsMax = 10 * 60_000;

@@ -1,7 +1,7 @@
 /**
  * The work of each workflow, as the metrics show it. The number of rows has a bound, and the sums do not depend on it.
  */
-import { namespaceOf } from "../../protocol/frozen/names.js";
+import { namespaceOf } from "../../protocol/frozen/names.ts";
 
 /** This many workflows have a row of their own. */
 export const workflowsMax = 200;

@@ -3,12 +3,12 @@
  *
  * This knowledge is only in memory and bounded, like the traffic of channels. The engine never reads it.
  */
-import { covers, type WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
-import type { WorkerOut } from "../../protocol/http/runs.js";
-import type { Command, CommandOf } from "../../select/command.js";
-import type { Applied } from "../../select/outcome.js";
-import type { Demand, Ref, State, StateId } from "../../select/types.js";
-import { BySender } from "./senders.js";
+import { covers, type WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.ts";
+import type { WorkerOut } from "../../protocol/http/runs.ts";
+import type { Command, CommandOf } from "../../select/command.ts";
+import type { Applied } from "../../select/outcome.ts";
+import type { Demand, Ref, State, StateId } from "../../select/types.ts";
+import { BySender } from "./senders.ts";
 
 /** A worker that is gone stays in the list for so long. */
 export const rememberedMs = 5 * 60_000;

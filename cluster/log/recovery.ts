@@ -5,9 +5,9 @@
  * of another node, gaps between indexes. It drops only an unfinished write at the very end. It writes nothing.
  */
 import { join } from "node:path";
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { HardState } from "../../raft/types.js";
-import type { LogFile } from "./files.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { HardState } from "../../raft/types.ts";
+import type { LogFile } from "./files.ts";
 import {
   decodeBegin,
   decodeHardState,
@@ -16,8 +16,8 @@ import {
   pageBytes,
   readHeader,
   type Floor,
-} from "./format.js";
-import { EntryIndex } from "./entry-index.js";
+} from "./format.ts";
+import { EntryIndex } from "./entry-index.ts";
 import {
   findDamage,
   isZero,
@@ -27,9 +27,9 @@ import {
   type FoundRecord,
   type SegmentBytes,
   type SegmentScan,
-} from "./scan.js";
-import { segmentName, sequenceOf, type Segment, type SegmentOptions } from "./segments.js";
-import { damaged, StorageError } from "../disk/storage-error.js";
+} from "./scan.ts";
+import { segmentName, sequenceOf, type Segment, type SegmentOptions } from "./segments.ts";
+import { damaged, StorageError } from "../disk/storage-error.ts";
 
 export interface Recovered {
   /** The segments of the log, the current one last. */

@@ -17,7 +17,7 @@ import {
   recordHeaderBytes,
   sectorBytes,
   type RecordHeader,
-} from "./format.js";
+} from "./format.ts";
 
 /** An intact record and its place. */
 export interface FoundRecord {

@@ -9,10 +9,10 @@
  * durable before that. So a segment file always has the header of its own sequence, also after a power cut.
  */
 import { join } from "node:path";
-import { invariant } from "../../protocol/frozen/invariant.js";
-import { failpoint } from "../failpoint.js";
-import type { Files, LogFile } from "./files.js";
-import { decodeSegmentHeader, encodeSegmentHeader, pageBytes } from "./format.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { failpoint } from "../failpoint.ts";
+import type { Files, LogFile } from "./files.ts";
+import { decodeSegmentHeader, encodeSegmentHeader, pageBytes } from "./format.ts";
 
 export interface Segment {
   readonly sequence: number;

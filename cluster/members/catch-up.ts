@@ -5,11 +5,11 @@
  * in the leader's status counts. Once the follower has applied that, it counts as caught up until it loses the leader, needs a snapshot, or
  * is behind for longer than `lagMaxMs`. Under load there is always an entry that is committed and not yet applied.
  */
-import type { Raft } from "../../raft/raft.js";
-import type { Index, NodeId } from "../../raft/types.js";
-import type { Time } from "../environment.js";
-import type { StatusBoard } from "./status-board.js";
-import type { Store } from "../storage.js";
+import type { Raft } from "../../raft/raft.ts";
+import type { Index, NodeId } from "../../raft/types.ts";
+import type { Time } from "../environment.ts";
+import type { StatusBoard } from "./status-board.ts";
+import type { Store } from "../storage.ts";
 
 export interface CatchUpOptions {
   readonly self: NodeId;

@@ -3,11 +3,11 @@
  * records of a node. In a restored cluster both depend on the backup, so nodes of different backups refuse each other.
  */
 import { createHash } from "node:crypto";
-import { keys } from "../../select/keys.js";
-import type { Meta } from "../../select/types.js";
-import type { Identity } from "../disk/identity.js";
-import type { ClusterMark } from "../links.js";
-import type { Store } from "../storage.js";
+import { keys } from "../../select/keys.ts";
+import type { Meta } from "../../select/types.ts";
+import type { Identity } from "../disk/identity.ts";
+import type { ClusterMark } from "../links.ts";
+import type { Store } from "../storage.ts";
 
 export function markOf(identity: Identity, store: Pick<Store, "get">): ClusterMark {
   const ids = identity.members.map(({ id }) => id).sort();

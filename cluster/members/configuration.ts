@@ -4,11 +4,11 @@
  * As a record, the configuration is part of the state hash and of snapshots. There is none before the first change: the
  * first members are not in the log, but in the identity file of each node that began the cluster (disk/identity.ts).
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Command } from "../../select/command.js";
-import type { View } from "../../select/view.js";
-import { decodeConfiguration } from "../../raft/configuration.js";
-import type { Configuration, NodeId, Address } from "../../raft/types.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { Command } from "../../select/command.ts";
+import type { View } from "../../select/view.ts";
+import { decodeConfiguration } from "../../raft/configuration.ts";
+import type { Configuration, NodeId, Address } from "../../raft/types.ts";
 
 /** The engine does not use this key, so it is not in select/keys.ts. */
 export const configurationKey = "n";

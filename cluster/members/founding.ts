@@ -6,9 +6,9 @@
  * Once any node has an entry, the cluster exists, and a majority is enough.
  */
 import type { Logger } from "pino";
-import type { Index, Message, NodeId } from "../../raft/types.js";
-import type { Identity } from "../disk/identity.js";
-import type { LogStore } from "../storage.js";
+import type { Index, Message, NodeId } from "../../raft/types.ts";
+import type { Identity } from "../disk/identity.ts";
+import type { LogStore } from "../storage.ts";
 
 export interface FoundingOptions {
   readonly identity: Pick<Identity, "nodeId" | "members" | "restored">;

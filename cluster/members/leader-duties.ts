@@ -3,21 +3,21 @@
  * dead nodes, makes learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
-import { oldestVersion } from "../../protocol/frozen/versions.js";
-import { keys } from "../../select/keys.js";
-import type { Command } from "../../select/command.js";
-import type { Meta, Settings } from "../../select/types.js";
-import { isRising, versionOf } from "../../migrations/version.js";
-import { promoteLagMax } from "../../raft/membership.js";
-import type { Raft } from "../../raft/raft.js";
-import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
-import type { Given } from "../config.js";
-import { systemEnvironment, type Environment } from "../environment.js";
+import { oldestVersion } from "../../protocol/frozen/versions.ts";
+import { keys } from "../../select/keys.ts";
+import type { Command } from "../../select/command.ts";
+import type { Meta, Settings } from "../../select/types.ts";
+import { isRising, versionOf } from "../../migrations/version.ts";
+import { promoteLagMax } from "../../raft/membership.ts";
+import type { Raft } from "../../raft/raft.ts";
+import type { NodeId, RaftStatus, Term } from "../../raft/types.ts";
+import type { Given } from "../config.ts";
+import { systemEnvironment, type Environment } from "../environment.ts";
 import { conversionOf } from "../../migrations/engine-4.js";
-import type { Timers } from "../requests/deadlines/timers.js";
-import type { Committed } from "../node.js";
-import type { Store } from "../storage.js";
-import { Learners } from "./learners.js";
+import type { Timers } from "../requests/deadlines/timers.ts";
+import type { Committed } from "../node.ts";
+import type { Store } from "../storage.ts";
+import { Learners } from "./learners.ts";
 
 export interface DutiesOptions {
   readonly raft: Raft;

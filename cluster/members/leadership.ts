@@ -2,9 +2,9 @@
  * Which leader this node knows, and for how long it has known none.
  */
 import type { Logger } from "pino";
-import type { Raft } from "../../raft/raft.js";
-import type { Message, NodeId, Term } from "../../raft/types.js";
-import type { Time } from "../environment.js";
+import type { Raft } from "../../raft/raft.ts";
+import type { Message, NodeId, Term } from "../../raft/types.ts";
+import type { Time } from "../environment.ts";
 
 export interface LeadershipOptions {
   readonly self: NodeId;

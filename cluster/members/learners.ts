@@ -6,7 +6,7 @@
  * close if it has everything that was committed one election timeout ago, and was there for that time (dissertation
  * 4.2.1).
  */
-import type { Index, NodeId, RaftStatus } from "../../raft/types.js";
+import type { Index, NodeId, RaftStatus } from "../../raft/types.ts";
 
 export interface LearnersOptions {
   /** Election timeout. */

@@ -4,12 +4,12 @@
  *
  * Only the response at the address of a member counts. A node that merely calls this one cannot stop the cluster.
  */
-import type { Member, NodeId } from "../../raft/types.js";
-import type { Identity } from "../disk/identity.js";
-import type { Instances } from "../disk/instances.js";
-import type { Refusals } from "../disk/refusals.js";
-import type { Time } from "../environment.js";
-import type { Alarm } from "../links.js";
+import type { Member, NodeId } from "../../raft/types.ts";
+import type { Identity } from "../disk/identity.ts";
+import type { Instances } from "../disk/instances.ts";
+import type { Refusals } from "../disk/refusals.ts";
+import type { Time } from "../environment.ts";
+import type { Alarm } from "../links.ts";
 
 export interface OtherDataOptions {
   /** The members of the configuration in force. */

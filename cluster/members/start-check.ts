@@ -2,7 +2,7 @@
  * Compares `--members` with the members that a data directory knows. The flag makes a cluster only at the first start.
  * People change it later to add a node or to correct an address, and have to be told how to do that instead.
  */
-import type { Address, Configuration, NodeId } from "../../raft/types.js";
+import type { Address, Configuration, NodeId } from "../../raft/types.ts";
 
 export interface Contradiction {
   /** The node would continue as a cluster of its own, apart from the one that the flag describes. */

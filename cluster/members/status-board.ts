@@ -1,15 +1,15 @@
 /**
  * The last status of each member, for `GET /cluster`. Members exchange theirs once a second.
  */
-import { withKnownAlarms } from "../../migrations/alarms.js";
-import type { Member, NodeId, Address } from "../../raft/types.js";
-import { systemTime, type Cancel, type Time } from "../environment.js";
-import type { Instances } from "../disk/instances.js";
-import type { Health } from "../health/health.js";
-import type { MemberStatus } from "../node.js";
-import type { Store } from "../storage.js";
-import type { Frame, NodeStatus, HealthStatus } from "../links.js";
-import type { OtherData } from "./other-data.js";
+import { withKnownAlarms } from "../../migrations/alarms.ts";
+import type { Member, NodeId, Address } from "../../raft/types.ts";
+import { systemTime, type Cancel, type Time } from "../environment.ts";
+import type { Instances } from "../disk/instances.ts";
+import type { Health } from "../health/health.ts";
+import type { MemberStatus } from "../node.ts";
+import type { Store } from "../storage.ts";
+import type { Frame, NodeStatus, HealthStatus } from "../links.ts";
+import type { OtherData } from "./other-data.ts";
 
 /** The part of the status that comes from the node itself. */
 export type OwnStatus = Omit<NodeStatus, keyof HealthStatus | "dbBytes" | "atMs">;

@@ -2,7 +2,7 @@
  * Which keys an object may have, and their order. The rules are the same for all stores, so that a folder can be copied
  * into a bucket and back.
  */
-import { StoreError } from "./store.js";
+import { StoreError } from "./store.ts";
 
 /** The limit of S3. */
 export const keyBytesMax = 1024;

@@ -3,8 +3,8 @@
  */
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { checkKey, compareKeys, isInRange } from "./keys.js";
-import { StoreError, type CallOptions, type ObjectStore } from "./store.js";
+import { checkKey, compareKeys, isInRange } from "./keys.ts";
+import { StoreError, type CallOptions, type ObjectStore } from "./store.ts";
 
 export interface MemoryStore extends ObjectStore {
   /** While it is true, every call fails as `unreachable`. The objects stay. */

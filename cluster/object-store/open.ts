@@ -3,11 +3,11 @@
  */
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { filesApart, ownFiles, type Files } from "./folder/files.js";
-import { openFolder } from "./folder/folder.js";
-import { parseAddress, type Environment } from "./s3/address.js";
-import { openBucket } from "./s3/bucket.js";
-import { StoreError, type ObjectStore } from "./store.js";
+import { filesApart, ownFiles, type Files } from "./folder/files.ts";
+import { openFolder } from "./folder/folder.ts";
+import { parseAddress, type Environment } from "./s3/address.ts";
+import { openBucket } from "./s3/bucket.ts";
+import { StoreError, type ObjectStore } from "./store.ts";
 
 /**
  * Checks the URL, and does no I/O. A missing bucket or a wrong key shows in the first call.

@@ -3,8 +3,8 @@
  * chunks again. A caller that has no client behind it uses this file.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { backoffMsOf, retryLimits, type RetryLimits } from "./retries.js";
-import { StoreError, type CallOptions } from "./store.js";
+import { backoffMsOf, retryLimits, type RetryLimits } from "./retries.ts";
+import { StoreError, type CallOptions } from "./store.ts";
 
 export interface TransferOptions extends CallOptions {
   readonly limits?: Omit<RetryLimits, "retryingMsMax">;

@@ -5,7 +5,7 @@
  * are refused at once. A call that is aborted ends at once, even if the store cannot interrupt it.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { HangError, StoreError, type CallOptions, type ObjectStore } from "./store.js";
+import { HangError, StoreError, type CallOptions, type ObjectStore } from "./store.ts";
 
 export interface WatchedStore extends ObjectStore {
   /** The error of the last probe, or of the call that hung. Undefined while the store works. */

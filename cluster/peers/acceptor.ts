@@ -7,12 +7,12 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { NodeId } from "../../raft/types.js";
-import { listeningHost } from "./dialer.js";
-import { decodeFrame } from "./frame-decoder.js";
-import { FrameParser } from "./frame-parser.js";
-import { FrameError } from "./msgpack-reader.js";
-import type { ConnectionRule, Greeting } from "./connection-rule.js";
+import type { NodeId } from "../../raft/types.ts";
+import { listeningHost } from "./dialer.ts";
+import { decodeFrame } from "./frame-decoder.ts";
+import { FrameParser } from "./frame-parser.ts";
+import { FrameError } from "./msgpack-reader.ts";
+import type { ConnectionRule, Greeting } from "./connection-rule.ts";
 import {
   admitCaller,
   admitLink,
@@ -23,11 +23,11 @@ import {
   type Hello,
   type Host,
   type Lane,
-} from "./handshake.js";
-import { serve } from "./pull.js";
-import { guard, type PeerTls } from "./tls.js";
-import type { Ban, Frame } from "../links.js";
-import { snapshotPath } from "../links.js";
+} from "./handshake.ts";
+import { serve } from "./pull.ts";
+import { guard, type PeerTls } from "./tls.ts";
+import type { Ban, Frame } from "../links.ts";
+import { snapshotPath } from "../links.ts";
 
 export interface AcceptorOptions {
   /** This node. */

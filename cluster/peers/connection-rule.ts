@@ -6,10 +6,10 @@
  *
  * This file uses no sockets and no clock, so the networks of the tests and of the simulator follow the same rule.
  */
-import { oldestVersion } from "../../protocol/frozen/versions.js";
-import type { NodeId } from "../../raft/types.js";
-import type { Instances } from "../disk/instances.js";
-import type { Ban, ClusterMark, Versions } from "../links.js";
+import { oldestVersion } from "../../protocol/frozen/versions.ts";
+import type { NodeId } from "../../raft/types.ts";
+import type { Instances } from "../disk/instances.ts";
+import type { Ban, ClusterMark, Versions } from "../links.ts";
 
 /** The fields that a node sends when it connects. A missing or unreadable field is an empty string or 0. */
 export interface Greeting {

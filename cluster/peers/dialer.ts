@@ -5,7 +5,7 @@
 import type { RequestOptions } from "node:http";
 import { connect as connectPlain, type Socket } from "node:net";
 import { connect, createSecureContext } from "node:tls";
-import { speaksNoTls, suite, type PeerTls } from "./tls.js";
+import { speaksNoTls, suite, type PeerTls } from "./tls.ts";
 
 const context = createSecureContext(suite);
 

@@ -2,8 +2,8 @@
  * Events of the links, for tests, and log lines about them, for operators.
  */
 import { performance } from "node:perf_hooks";
-import type { NodeId } from "../../raft/types.js";
-import type { Lane } from "./handshake.js";
+import type { NodeId } from "../../raft/types.ts";
+import type { Lane } from "./handshake.ts";
 
 export type PeerEvent =
   /** The link from this node to `node`. */

@@ -4,10 +4,10 @@
  * The decoder limits lengths, integers and terms, so that a damaged frame cannot take much memory or corrupt the log.
  * Raft decides whether a message makes sense, and acceptor.ts decides whether its sender may send it.
  */
-import { unreachable } from "../../protocol/frozen/invariant.js";
-import type { ConflictHint, Entry, Message } from "../../raft/types.js";
-import { membersMax } from "../../raft/configuration.js";
-import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
+import { unreachable } from "../../protocol/frozen/invariant.ts";
+import type { ConflictHint, Entry, Message } from "../../raft/types.ts";
+import { membersMax } from "../../raft/configuration.ts";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.ts";
 import {
   responseCodes,
   frameBytesMax,
@@ -18,12 +18,12 @@ import {
   refusals,
   requestKinds,
   roles,
-} from "./frame-encoder.js";
-import { instancePattern } from "../disk/instances.js";
-import { FrameError, MsgpackReader } from "./msgpack-reader.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { BackupStatus, Forward, Frame, NodeStatus, MembershipResponse, MembershipRequest } from "../links.js";
-import { snapshotSteps, alarmKinds, type Alarm, type SettingsStatus } from "../links.js";
+} from "./frame-encoder.ts";
+import { instancePattern } from "../disk/instances.ts";
+import { FrameError, MsgpackReader } from "./msgpack-reader.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { BackupStatus, Forward, Frame, NodeStatus, MembershipResponse, MembershipRequest } from "../links.ts";
+import { snapshotSteps, alarmKinds, type Alarm, type SettingsStatus } from "../links.ts";
 
 /** Elections raise the term by one, so they never get this far. A later term would leave no room for elections. */
 const termMax = 2 ** 48;

@@ -7,12 +7,12 @@
  * frame-decoder.ts.
  */
 import { crc32 } from "node:zlib";
-import { encode, entryBytesMax } from "../codec.js";
-import { invariant, unreachable } from "../../protocol/frozen/invariant.js";
-import type { Message, Role } from "../../raft/types.js";
-import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.js";
-import type { Frame, NodeStatus, Refused } from "../links.js";
-import { snapshotSteps, alarmKinds, refusalCodes, type MembershipRequest } from "../links.js";
+import { encode, entryBytesMax } from "../codec.ts";
+import { invariant, unreachable } from "../../protocol/frozen/invariant.ts";
+import type { Message, Role } from "../../raft/types.ts";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.ts";
+import type { Frame, NodeStatus, Refused } from "../links.ts";
+import { snapshotSteps, alarmKinds, refusalCodes, type MembershipRequest } from "../links.ts";
 
 /** Room for a frame without the data of its one entry. IDs of nodes have at most 64 bytes, numbers 9. */
 const frameHeadBytesMax = 64 * 1024;

@@ -5,8 +5,8 @@
  * chunk that it arrived in, and must not be kept.
  */
 import { crc32 } from "node:zlib";
-import { checksumBytes, frameBytesMax, lengthBytes } from "./frame-encoder.js";
-import { FrameError } from "./msgpack-reader.js";
+import { checksumBytes, frameBytesMax, lengthBytes } from "./frame-encoder.ts";
+import { FrameError } from "./msgpack-reader.ts";
 
 const headerLengthBytes = 4;
 /** The bytes of an empty frame, without its length field. */

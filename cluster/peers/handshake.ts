@@ -6,10 +6,10 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { crc32 } from "node:zlib";
-import type { NodeId } from "../../raft/types.js";
-import { instancePattern } from "../disk/instances.js";
-import { bans, type Ban } from "../links.js";
-import type { ConnectionRule, Greeting, Refusal } from "./connection-rule.js";
+import type { NodeId } from "../../raft/types.ts";
+import { instancePattern } from "../disk/instances.ts";
+import { bans, type Ban } from "../links.ts";
+import type { ConnectionRule, Greeting, Refusal } from "./connection-rule.ts";
 
 export const peerPath = "/peer";
 /** Name and version of the protocol after the upgrade. */

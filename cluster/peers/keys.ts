@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
-import { invariant } from "../../protocol/frozen/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
 
 export interface PeerKey {
   /** The identity travels in clear text, and tells the other node which of its keys is meant. */

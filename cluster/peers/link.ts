@@ -8,13 +8,13 @@
  */
 import { request } from "node:http";
 import type { Socket } from "node:net";
-import type { EncodedFrame } from "./frame-encoder.js";
-import type { Ban } from "../links.js";
-import type { Greeting } from "./connection-rule.js";
-import { banOf, helloHeaders, peerPath, reasonOf, welcomedBy, type Host, type Lane } from "./handshake.js";
-import type { Dialer } from "./dialer.js";
-import { failureOf } from "./tls.js";
-import type { Address } from "../../raft/types.js";
+import type { EncodedFrame } from "./frame-encoder.ts";
+import type { Ban } from "../links.ts";
+import type { Greeting } from "./connection-rule.ts";
+import { banOf, helloHeaders, peerPath, reasonOf, welcomedBy, type Host, type Lane } from "./handshake.ts";
+import type { Dialer } from "./dialer.ts";
+import { failureOf } from "./tls.ts";
+import type { Address } from "../../raft/types.ts";
 
 export interface LinkTiming {
   /** Time between two pings. */

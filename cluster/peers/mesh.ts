@@ -5,19 +5,19 @@
  * Each link has its own connection, bounded queue and timers, so a peer that hangs delays no other. Small frames have a
  * separate lane, so that heartbeats never wait behind entries.
  */
-import { oldestVersion } from "../../protocol/frozen/versions.js";
-import type { NodeId, Address } from "../../raft/types.js";
-import { encodeFrame, frameBytesMax, lengthBytes } from "./frame-encoder.js";
-import type { Instances } from "../disk/instances.js";
-import { Acceptor } from "./acceptor.js";
-import { ConnectionRule, type Greeting } from "./connection-rule.js";
-import { createEventLog, type PeerEvent, type PeerLogger } from "./events.js";
-import { callerHeaders, lanes, type Hello, type Lane } from "./handshake.js";
-import { Dialer, splitHostPort } from "./dialer.js";
-import { Link, type LinkTiming } from "./link.js";
-import { pull, PullError } from "./pull.js";
-import type { PeerTls } from "./tls.js";
-import type { ClusterMark, Frame, Peers, PeersHandler, Versions } from "../links.js";
+import { oldestVersion } from "../../protocol/frozen/versions.ts";
+import type { NodeId, Address } from "../../raft/types.ts";
+import { encodeFrame, frameBytesMax, lengthBytes } from "./frame-encoder.ts";
+import type { Instances } from "../disk/instances.ts";
+import { Acceptor } from "./acceptor.ts";
+import { ConnectionRule, type Greeting } from "./connection-rule.ts";
+import { createEventLog, type PeerEvent, type PeerLogger } from "./events.ts";
+import { callerHeaders, lanes, type Hello, type Lane } from "./handshake.ts";
+import { Dialer, splitHostPort } from "./dialer.ts";
+import { Link, type LinkTiming } from "./link.ts";
+import { pull, PullError } from "./pull.ts";
+import type { PeerTls } from "./tls.ts";
+import type { ClusterMark, Frame, Peers, PeersHandler, Versions } from "../links.ts";
 
 export interface PeersOptions {
   /** Other nodes connect to its `peer` address. */

@@ -5,7 +5,7 @@
 import { request, type IncomingMessage, type ServerResponse } from "node:http";
 import { PassThrough, pipeline as pipe, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import type { Dialer } from "./dialer.js";
+import type { Dialer } from "./dialer.ts";
 
 /** The longest silence, in both directions: until the other side responds, and between two pieces. */
 const idleMs = 10_000;

@@ -9,7 +9,7 @@ import { constants } from "node:crypto";
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions } from "node:tls";
-import type { PeerKeys } from "./keys.js";
+import type { PeerKeys } from "./keys.ts";
 
 export interface PeerTls {
   readonly keys: PeerKeys;

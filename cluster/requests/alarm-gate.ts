@@ -5,9 +5,9 @@
  * except what frees room. It always accepts the commands of the nodes themselves, because they are small and end
  * things.
  */
-import { unreachable } from "../../protocol/frozen/invariant.js";
-import type { Command } from "../../select/command.js";
-import { restrictions, type Restriction } from "../links.js";
+import { unreachable } from "../../protocol/frozen/invariant.ts";
+import type { Command } from "../../select/command.ts";
+import { restrictions, type Restriction } from "../links.ts";
 
 /** Commands that nodes propose by themselves. */
 export function isHousekeeping({ kind }: Pick<Command, "kind">): boolean {

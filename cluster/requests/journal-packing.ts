@@ -5,9 +5,9 @@
  * unread.
  */
 import { inflateRawSync } from "node:zlib";
-import { keys } from "../../select/keys.js";
-import type { Raw } from "../../select/types.js";
-import type { View } from "../../select/view.js";
+import { keys } from "../../select/keys.ts";
+import type { Raw } from "../../select/types.ts";
+import type { View } from "../../select/view.ts";
 
 const packedMark = 0;
 

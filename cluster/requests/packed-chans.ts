@@ -4,10 +4,10 @@
  * The name of such a channel begins with the ID of its state. So once the states up to some ID are read, all packed channels up to that
  * name are known.
  */
-import { compareKeys, keys } from "../../select/keys.js";
-import { chanIn, packedChan, packerOfAll } from "../../select/states/packed.js";
-import type { Chan, State } from "../../select/types.js";
-import type { Store } from "../storage.js";
+import { compareKeys, keys } from "../../select/keys.ts";
+import { chanIn, packedChan, packerOfAll } from "../../select/states/packed.ts";
+import type { Chan, State } from "../../select/types.ts";
+import type { Store } from "../storage.ts";
 
 type Range = Parameters<Store["range"]>[0];
 

@@ -1,8 +1,8 @@
 /**
  * Pages of records: visits those under a prefix, and ends when a page has enough of them.
  */
-import { compareKeys } from "../../select/keys.js";
-import type { Store } from "../storage.js";
+import { compareKeys } from "../../select/keys.ts";
+import type { Store } from "../storage.ts";
 
 const mebibyte = 1024 * 1024;
 /** Records that one request may look at, however few of them match, and their bytes. */

@@ -2,8 +2,8 @@
  * Finds and counts states with the rows of the search index (select/rows.ts). A search reads the lists of its
  * rarest label in its narrowest scope, one for each status, and checks the rest of the filter state by state.
  */
-import { chanLists, type ChanList } from "../inspect/findings.js";
-import { compareKeys, keys, pad } from "../../select/keys.js";
+import { chanLists, type ChanList } from "../inspect/findings.ts";
+import { compareKeys, keys, pad } from "../../select/keys.ts";
 import {
   anyLabel,
   labelsOf,
@@ -14,13 +14,13 @@ import {
   timePosition,
   writeChanges,
   type Summary,
-} from "../../select/rows.js";
-import { namespaceOf, owedLabel, scopesOf } from "../../protocol/frozen/names.js";
-import type { NamespacesOut } from "../../protocol/http/inspection.js";
-import { statuses, type Chan, type State, type Status } from "../../select/types.js";
-import type { StateFilter, StateQuery, Tally } from "../node.js";
-import type { Rows, Store } from "../storage.js";
-import { bytesOf, scan, scanBytesMax, scanMax, successor } from "./scan.js";
+} from "../../select/rows.ts";
+import { namespaceOf, owedLabel, scopesOf } from "../../protocol/frozen/names.ts";
+import type { NamespacesOut } from "../../protocol/http/inspection.ts";
+import { statuses, type Chan, type State, type Status } from "../../select/types.ts";
+import type { StateFilter, StateQuery, Tally } from "../node.ts";
+import type { Rows, Store } from "../storage.ts";
+import { bytesOf, scan, scanBytesMax, scanMax, successor } from "./scan.ts";
 
 /** What a query needs of the store. */
 export type Readable = Pick<Store, "get" | "peek" | "range" | "search">;

@@ -5,12 +5,12 @@
  * status names no tokens, all clients share the IDs. A retry must find its first attempt under either route. So a
  * request uses the shared ID if its first attempt did, or if the ID is free and the retry may reach such a node.
  */
-import { keys } from "../../select/keys.js";
-import type { Remembered } from "../../select/outcome.js";
-import type { Demand, State } from "../../select/types.js";
-import type { Time } from "../environment.js";
-import type { PlainRequest } from "../node.js";
-import type { Store } from "../storage.js";
+import { keys } from "../../select/keys.ts";
+import type { Remembered } from "../../select/outcome.ts";
+import type { Demand, State } from "../../select/types.ts";
+import type { Time } from "../environment.ts";
+import type { PlainRequest } from "../node.ts";
+import type { Store } from "../storage.ts";
 
 export interface SharedIdsOptions {
   readonly store: Pick<Store, "get">;

@@ -3,24 +3,24 @@
  */
 import { randomUUID } from "node:crypto";
 import { isAbsolute } from "node:path";
-import { settingKeys, settingRows, settingText } from "../../protocol/http/config.js";
-import type { ConfigBody, ConfigChangedOut, ConfigOut, SettingKey, SettingRow } from "../../protocol/http/config.js";
-import type { SettingsOut } from "../../protocol/http/config.js";
-import { SlctError } from "../../protocol/errors.js";
-import { countText } from "../../runs/views/phrase.js";
-import type { Settings } from "../../select/types.js";
-import { proofsPrefix } from "../backup/names.js";
-import type { NodeConfig } from "../config.js";
-import type { Time } from "../environment.js";
-import type { SettingsAdmin } from "../node.js";
-import { StoreError } from "../object-store/store.js";
-import type { Store } from "../storage.js";
-import { countStranded } from "../values/move.js";
-import { withoutKeys, type Owner } from "../values/names.js";
-import { deletesOf, type DeletesParts } from "./deletes.js";
-import { isSame, withEarlierStore, withFormer, type Changes } from "./rules.js";
-import type { ClusterSettings } from "./settings.js";
-import type { StoreAccess, StoreRole } from "./stores.js";
+import { settingKeys, settingRows, settingText } from "../../protocol/http/config.ts";
+import type { ConfigBody, ConfigChangedOut, ConfigOut, SettingKey, SettingRow } from "../../protocol/http/config.ts";
+import type { SettingsOut } from "../../protocol/http/config.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { countText } from "../../runs/views/phrase.ts";
+import type { Settings } from "../../select/types.ts";
+import { proofsPrefix } from "../backup/names.ts";
+import type { NodeConfig } from "../config.ts";
+import type { Time } from "../environment.ts";
+import type { SettingsAdmin } from "../node.ts";
+import { StoreError } from "../object-store/store.ts";
+import type { Store } from "../storage.ts";
+import { countStranded } from "../values/move.ts";
+import { withoutKeys, type Owner } from "../values/names.ts";
+import { deletesOf, type DeletesParts } from "./deletes.ts";
+import { isSame, withEarlierStore, withFormer, type Changes } from "./rules.ts";
+import type { ClusterSettings } from "./settings.ts";
+import type { StoreAccess, StoreRole } from "./stores.ts";
 
 export interface AdminParts extends Omit<DeletesParts, "stores" | "clusterId" | "signal"> {
   readonly settings: ClusterSettings;

@@ -1,13 +1,13 @@
 /**
  * Compares the stores and the backup keys of this node with those of the other members, and raises `stores_differ`.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { pause, type Time } from "../environment.js";
-import type { Alarms } from "../health/alarms.js";
-import type { NodeStatus, SettingsStatus } from "../links.js";
-import type { ObjectStore } from "../object-store/store.js";
-import { Proof, type ProofParts } from "./proof.js";
-import type { Stores } from "./stores.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { pause, type Time } from "../environment.ts";
+import type { Alarms } from "../health/alarms.ts";
+import type { NodeStatus, SettingsStatus } from "../links.ts";
+import type { ObjectStore } from "../object-store/store.ts";
+import { Proof, type ProofParts } from "./proof.ts";
+import type { Stores } from "./stores.ts";
 
 export interface AgreementParts extends Pick<ProofParts, "clusterId" | "self" | "isAlone" | "onWritten"> {
   readonly mark: () => string;

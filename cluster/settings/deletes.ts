@@ -1,16 +1,16 @@
 /**
  * Finds what shorter times delete: ended states, snapshots of the backup, and large values.
  */
-import type { DeletesOut } from "../../protocol/http/config.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { SweepOut } from "../../protocol/large-values.js";
-import type { Settings } from "../../select/types.js";
-import { BackupFolder } from "../backup/folder.js";
-import { expiredCount } from "../backup/retention.js";
-import { listStates, type Readable } from "../requests/queries.js";
-import type { KeepTimes } from "../values/sweeper.js";
-import type { Changes } from "./rules.js";
-import type { Stores } from "./stores.js";
+import type { DeletesOut } from "../../protocol/http/config.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { SweepOut } from "../../protocol/large-values.ts";
+import type { Settings } from "../../select/types.ts";
+import { BackupFolder } from "../backup/folder.ts";
+import { expiredCount } from "../backup/retention.ts";
+import { listStates, type Readable } from "../requests/queries.ts";
+import type { KeepTimes } from "../values/sweeper.ts";
+import type { Changes } from "./rules.ts";
+import type { Stores } from "./stores.ts";
 
 export interface DeletesParts {
   readonly store: Readable;

@@ -4,10 +4,10 @@
  * It tells that too, because a member with an old copy of the store finds the objects of all others there.
  */
 import { createHash, randomBytes } from "node:crypto";
-import type { NodeId } from "../../raft/types.js";
-import { proofsPrefix } from "../backup/names.js";
-import type { Time } from "../environment.js";
-import type { ObjectStore } from "../object-store/store.js";
+import type { NodeId } from "../../raft/types.ts";
+import { proofsPrefix } from "../backup/names.ts";
+import type { Time } from "../environment.ts";
+import type { ObjectStore } from "../object-store/store.ts";
 
 export interface ProofParts {
   readonly store: ObjectStore;

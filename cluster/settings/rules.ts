@@ -4,9 +4,9 @@
  * A flag never replaces a value of a running cluster. Only the node of an embedded program imposes its options, because it
  * is alone and has no operator.
  */
-import { settingKeys, settingRows, settingText, type SettingKey } from "../../protocol/http/config.js";
-import type { Settings } from "../../select/types.js";
-import type { Given, NodeConfig } from "../config.js";
+import { settingKeys, settingRows, settingText, type SettingKey } from "../../protocol/http/config.ts";
+import type { Settings } from "../../select/types.ts";
+import type { Given, NodeConfig } from "../config.ts";
 
 export type Changes = Partial<Settings>;
 

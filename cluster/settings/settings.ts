@@ -2,17 +2,17 @@
  * The entry point of this folder: the settings in the records as this node uses them, its stores, and the alarm
  * `settings_differ`.
  */
-import { isRising } from "../../migrations/version.js";
-import { SlctError } from "../../protocol/errors.js";
-import { keys } from "../../select/keys.js";
-import type { Meta, Settings } from "../../select/types.js";
-import type { NodeConfig } from "../config.js";
-import type { SettingsStatus } from "../links.js";
-import type { ReplicaContext } from "../replica-context.js";
-import type { Store } from "../storage.js";
-import { Agreement, textLengthMax, type AgreementParts } from "./agreement.js";
-import { claimsOf, differencesOf, type Changes, type Claimant } from "./rules.js";
-import { StoreOpener, type StoreAccess, type Stores } from "./stores.js";
+import { isRising } from "../../migrations/version.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { keys } from "../../select/keys.ts";
+import type { Meta, Settings } from "../../select/types.ts";
+import type { NodeConfig } from "../config.ts";
+import type { SettingsStatus } from "../links.ts";
+import type { ReplicaContext } from "../replica-context.ts";
+import type { Store } from "../storage.ts";
+import { Agreement, textLengthMax, type AgreementParts } from "./agreement.ts";
+import { claimsOf, differencesOf, type Changes, type Claimant } from "./rules.ts";
+import { StoreOpener, type StoreAccess, type Stores } from "./stores.ts";
 
 export interface ClusterSettingsParts extends Pick<
   AgreementParts,

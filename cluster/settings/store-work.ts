@@ -2,7 +2,7 @@
  * Keeps a room that works on the stores, such as the backup, in step with the settings. After a change it closes the
  * room, and then builds the next one.
  */
-import type { Stores } from "./stores.js";
+import type { Stores } from "./stores.ts";
 
 interface Room {
   tick(): void;

@@ -1,11 +1,11 @@
 /**
  * Opens the stores that the settings of the cluster name, and opens them again when those change.
  */
-import type { Settings } from "../../select/types.js";
-import type { BackupKey } from "../backup/seal.js";
-import type { BackupTarget } from "../backup/uploader.js";
-import type { ObjectStore } from "../object-store/store.js";
-import type { ValuesTarget } from "../values/value-store.js";
+import type { Settings } from "../../select/types.ts";
+import type { BackupKey } from "../backup/seal.ts";
+import type { BackupTarget } from "../backup/uploader.ts";
+import type { ObjectStore } from "../object-store/store.ts";
+import type { ValuesTarget } from "../values/value-store.ts";
 
 export type StoreRole = "backupTo" | "valuesTo";
 

@@ -1,12 +1,12 @@
 /**
  * The store for large values as the API sees it: the one that the settings name at the time of each call.
  */
-import { SlctError } from "../../protocol/errors.js";
-import type { ValueStore } from "../node.js";
-import type { Owner } from "../values/names.js";
-import type { Sweeper } from "../values/sweeper.js";
-import { openValueStore } from "../values/value-store.js";
-import type { ClusterSettings } from "./settings.js";
+import { SlctError } from "../../protocol/errors.ts";
+import type { ValueStore } from "../node.ts";
+import type { Owner } from "../values/names.ts";
+import type { Sweeper } from "../values/sweeper.ts";
+import { openValueStore } from "../values/value-store.ts";
+import type { ClusterSettings } from "./settings.ts";
 
 /** What a call needs of the replica that runs now. */
 export interface ValuesParts {

@@ -10,12 +10,12 @@
  */
 import { isUtf8 } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { encode } from "../codec.js";
-import { firstVersion } from "../../migrations/version.js";
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import type { Index, Term } from "../../raft/types.js";
-import { FrameError, MsgpackReader } from "../peers/msgpack-reader.js";
-import { appliedKey, checkRecord, type StoredPair } from "../store/record.js";
+import { encode } from "../codec.ts";
+import { firstVersion } from "../../migrations/version.ts";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import type { Index, Term } from "../../raft/types.ts";
+import { FrameError, MsgpackReader } from "../peers/msgpack-reader.ts";
+import { appliedKey, checkRecord, type StoredPair } from "../store/record.ts";
 
 export const archiveMagic = Buffer.from("slctarc\0");
 export const blockHeaderBytes = 12;

@@ -20,9 +20,9 @@ import {
   pairBytes,
   type ArchiveHeader,
   type ArchivePart,
-} from "./archive-format.js";
-import type { ReadView } from "../storage.js";
-import { StateHash, type StoredPair } from "../store/record.js";
+} from "./archive-format.ts";
+import type { ReadView } from "../storage.ts";
+import { StateHash, type StoredPair } from "../store/record.ts";
 
 /** A block of records ends at this number or size, so that encoding one takes less than a millisecond. */
 const recordsMax = 250;

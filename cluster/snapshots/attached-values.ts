@@ -8,10 +8,10 @@
 import { createReadStream } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
 import { Readable } from "node:stream";
-import type { Download } from "../object-store/store.js";
-import { syncHandle } from "../disk/directory.js";
-import { isMissing } from "../disk/storage-error.js";
-import { ArchiveError } from "./archive-format.js";
+import type { Download } from "../object-store/store.ts";
+import { syncHandle } from "../disk/directory.ts";
+import { isMissing } from "../disk/storage-error.ts";
+import { ArchiveError } from "./archive-format.ts";
 
 type Row = readonly [key: string, offset: number, bytes: number];
 

@@ -5,12 +5,12 @@
  * disk cannot free the space of records that are overwritten. Therefore the number and the duration of backups are
  * limited.
  */
-import { SlctError } from "../../protocol/errors.js";
-import type { ArchiveHeader } from "./archive-format.js";
-import { writeArchive } from "./archive.js";
-import type { Time } from "../environment.js";
-import type { ReadView, Store } from "../storage.js";
-import type { Backup } from "../node.js";
+import { SlctError } from "../../protocol/errors.ts";
+import type { ArchiveHeader } from "./archive-format.ts";
+import { writeArchive } from "./archive.ts";
+import type { Time } from "../environment.ts";
+import type { ReadView, Store } from "../storage.ts";
+import type { Backup } from "../node.ts";
 
 export interface BackupsOptions {
   readonly store: Pick<Store, "readView">;

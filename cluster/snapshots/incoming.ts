@@ -8,13 +8,13 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { compareKeys } from "../../select/keys.js";
-import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive-format.js";
-import { makeDirectory } from "../disk/directory.js";
-import { damaged } from "../disk/storage-error.js";
-import { checkLevelFiles } from "../store/level/check.js";
-import { openLevel, type Batch, type Db } from "../store/level/level.js";
-import { LevelRecords } from "../store/level-records.js";
+import { compareKeys } from "../../select/keys.ts";
+import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive-format.ts";
+import { makeDirectory } from "../disk/directory.ts";
+import { damaged } from "../disk/storage-error.ts";
+import { checkLevelFiles } from "../store/level/check.ts";
+import { openLevel, type Batch, type Db } from "../store/level/level.ts";
+import { LevelRecords } from "../store/level-records.ts";
 import {
   appliedKey,
   belongsInValueFile,
@@ -25,9 +25,9 @@ import {
   encodeRecord,
   StateHash,
   type StoredPair,
-} from "../store/record.js";
-import { isIntact } from "../store/value-files/check.js";
-import { ValueFiles, type Account } from "../store/value-files/value-files.js";
+} from "../store/record.ts";
+import { isIntact } from "../store/value-files/check.ts";
+import { ValueFiles, type Account } from "../store/value-files/value-files.ts";
 
 export interface Incoming {
   /**

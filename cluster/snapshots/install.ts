@@ -12,11 +12,11 @@
 import { existsSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Index, Term } from "../../raft/types.js";
-import { move, readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
-import { incomingName } from "./incoming.js";
-import { StorageError } from "../disk/storage-error.js";
-import type { LogStore } from "../storage.js";
+import type { Index, Term } from "../../raft/types.ts";
+import { move, readIfThere, replaceFile, syncDirectory } from "../disk/directory.ts";
+import { incomingName } from "./incoming.ts";
+import { StorageError } from "../disk/storage-error.ts";
+import type { LogStore } from "../storage.ts";
 
 export interface Install {
   readonly index: Index;

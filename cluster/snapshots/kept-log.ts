@@ -2,7 +2,7 @@
  * How much of the log is kept for members that receive a snapshot, or catch up after one. Without the log behind its snapshot, a member
  * that is slower than the writes would need one snapshot after the other.
  */
-import type { Index, NodeId, RaftStatus } from "../../raft/types.js";
+import type { Index, NodeId, RaftStatus } from "../../raft/types.ts";
 
 /** A member, or the continuous backup, needs the log behind `index`. */
 export interface Need {

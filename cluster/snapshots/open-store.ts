@@ -12,11 +12,11 @@ import { existsSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
-import { move, readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
-import { damaged, StorageError } from "../disk/storage-error.js";
-import { finishInstall, installSteps, intendedInstall, storeName } from "./install.js";
-import { LevelStore, type LevelStoreOptions } from "../store/level-store.js";
-import type { LogStore } from "../storage.js";
+import { move, readIfThere, replaceFile, syncDirectory } from "../disk/directory.ts";
+import { damaged, StorageError } from "../disk/storage-error.ts";
+import { finishInstall, installSteps, intendedInstall, storeName } from "./install.ts";
+import { LevelStore, type LevelStoreOptions } from "../store/level-store.ts";
+import type { LogStore } from "../storage.ts";
 
 const damageName = "store.damage.json";
 const asideName = "store.damaged";

@@ -3,24 +3,24 @@
  * log may be cut.
  */
 import type { Logger } from "pino";
-import { keys } from "../../select/keys.js";
-import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../migrations/version.js";
-import { encodeConfiguration } from "../../raft/configuration.js";
-import type { Raft } from "../../raft/raft.js";
-import type { Configuration, Index, NodeId } from "../../raft/types.js";
-import type { ArchiveHeader } from "./archive-format.js";
-import { Backups } from "./backups.js";
-import { readConfiguration } from "../members/configuration.js";
-import type { NodeConfig } from "../config.js";
-import type { ReplicaContext } from "../replica-context.js";
-import type { Incoming } from "./incoming.js";
-import type { Install } from "./install.js";
-import { cutIndex, type Need } from "./kept-log.js";
-import { SnapshotSource } from "./source.js";
-import { SnapshotTarget } from "./target.js";
-import type { LogStore, ReadView, Store } from "../storage.js";
-import type { SnapshotNotice } from "../links.js";
+import { keys } from "../../select/keys.ts";
+import type { Meta } from "../../select/types.ts";
+import { versionOf } from "../../migrations/version.ts";
+import { encodeConfiguration } from "../../raft/configuration.ts";
+import type { Raft } from "../../raft/raft.ts";
+import type { Configuration, Index, NodeId } from "../../raft/types.ts";
+import type { ArchiveHeader } from "./archive-format.ts";
+import { Backups } from "./backups.ts";
+import { readConfiguration } from "../members/configuration.ts";
+import type { NodeConfig } from "../config.ts";
+import type { ReplicaContext } from "../replica-context.ts";
+import type { Incoming } from "./incoming.ts";
+import type { Install } from "./install.ts";
+import { cutIndex, type Need } from "./kept-log.ts";
+import { SnapshotSource } from "./source.ts";
+import { SnapshotTarget } from "./target.ts";
+import type { LogStore, ReadView, Store } from "../storage.ts";
+import type { SnapshotNotice } from "../links.ts";
 
 /** The disk, as snapshots use it. */
 export interface SnapshotStorage {

@@ -7,13 +7,13 @@
  */
 import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
-import type { Index, NodeId, RaftStatus, Term } from "../../raft/types.js";
-import type { ArchiveHeader } from "./archive-format.js";
-import { writeArchive } from "./archive.js";
-import { CatchingUp, type Need } from "./kept-log.js";
-import type { Time } from "../environment.js";
-import type { ReadView, Store } from "../storage.js";
-import { parsePath, type SendNotice, type SnapshotNotice } from "../links.js";
+import type { Index, NodeId, RaftStatus, Term } from "../../raft/types.ts";
+import type { ArchiveHeader } from "./archive-format.ts";
+import { writeArchive } from "./archive.ts";
+import { CatchingUp, type Need } from "./kept-log.ts";
+import type { Time } from "../environment.ts";
+import type { ReadView, Store } from "../storage.ts";
+import { parsePath, type SendNotice, type SnapshotNotice } from "../links.ts";
 
 export interface SnapshotSourceOptions {
   readonly store: Pick<Store, "readView" | "flushedIndex">;

@@ -6,14 +6,14 @@
  * transfer continues behind the last key. Installing the snapshot is the job of install.ts.
  */
 import type { Logger } from "pino";
-import { decodeConfiguration } from "../../raft/configuration.js";
-import type { Configuration, Index, InstallSnapshot, NodeId, Term } from "../../raft/types.js";
-import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive-format.js";
-import { readArchive } from "./archive.js";
-import { pause, type Time } from "../environment.js";
-import { PullError } from "../peers/pull.js";
-import type { Incoming } from "./incoming.js";
-import { pathOf, type SendNotice, type SnapshotNotice } from "../links.js";
+import { decodeConfiguration } from "../../raft/configuration.ts";
+import type { Configuration, Index, InstallSnapshot, NodeId, Term } from "../../raft/types.ts";
+import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive-format.ts";
+import { readArchive } from "./archive.ts";
+import { pause, type Time } from "../environment.ts";
+import { PullError } from "../peers/pull.ts";
+import type { Incoming } from "./incoming.ts";
+import { pathOf, type SendNotice, type SnapshotNotice } from "../links.ts";
 
 export interface SnapshotTargetOptions {
   readonly self: NodeId;

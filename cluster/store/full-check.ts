@@ -8,14 +8,14 @@
  * It runs page by page while the store is in use. When a record that it has already read changes, it updates its hash,
  * so in the end it has the hash of all records as they are then.
  */
-import { compareKeys } from "../../select/keys.js";
-import { damaged } from "../disk/storage-error.js";
-import type { LevelRecords } from "./level-records.js";
-import { absent } from "./overlay.js";
-import { pageMax, restFor, type ScanOptions } from "./range.js";
-import { ReadWriteLock } from "./read-write-lock.js";
-import { appliedKey, StateHash, type StoredPair } from "./record.js";
-import { isIntact } from "./value-files/check.js";
+import { compareKeys } from "../../select/keys.ts";
+import { damaged } from "../disk/storage-error.ts";
+import type { LevelRecords } from "./level-records.ts";
+import { absent } from "./overlay.ts";
+import { pageMax, restFor, type ScanOptions } from "./range.ts";
+import { ReadWriteLock } from "./read-write-lock.ts";
+import { appliedKey, StateHash, type StoredPair } from "./record.ts";
+import { isIntact } from "./value-files/check.ts";
 
 /** To read a page from LevelDB takes about as long again as to check it. */
 const pageWorkFactor = 2;

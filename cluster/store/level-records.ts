@@ -8,17 +8,17 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { damaged } from "../disk/storage-error.js";
-import { checkLevelFiles } from "./level/check.js";
-import { cloneLevel } from "./level/clone.js";
-import { Manifest } from "./level/manifest.js";
-import { openLevel, type Batch, type Db, type DbIterator, type KeyRange } from "./level/level.js";
-import type { Stored } from "./overlay.js";
-import { pageBytes, pickPage, type Page, type Picked } from "./range.js";
-import { ReadWriteLock } from "./read-write-lock.js";
-import { appliedKey, checkRecord, decodeApplied, decodePointer, decodeRecord, StateHash } from "./record.js";
-import type { AppliedMark, StoredPair } from "./record.js";
-import { ValueFiles } from "./value-files/value-files.js";
+import { damaged } from "../disk/storage-error.ts";
+import { checkLevelFiles } from "./level/check.ts";
+import { cloneLevel } from "./level/clone.ts";
+import { Manifest } from "./level/manifest.ts";
+import { openLevel, type Batch, type Db, type DbIterator, type KeyRange } from "./level/level.ts";
+import type { Stored } from "./overlay.ts";
+import { pageBytes, pickPage, type Page, type Picked } from "./range.ts";
+import { ReadWriteLock } from "./read-write-lock.ts";
+import { appliedKey, checkRecord, decodeApplied, decodePointer, decodeRecord, StateHash } from "./record.ts";
+import type { AppliedMark, StoredPair } from "./record.ts";
+import { ValueFiles } from "./value-files/value-files.ts";
 
 /** A record as stored, and its checksum. */
 export type CheckedPair = readonly [key: string, stored: Buffer, sum: number];

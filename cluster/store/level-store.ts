@@ -9,23 +9,23 @@
  * not report. It is found when the store opens (level/check.ts), by the checksum of each record, and by
  * {@link LevelStore.verify}.
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Changes } from "../../select/view.js";
-import type { Index, Term } from "../../raft/types.js";
-import { lockDirectory, type DirectoryLock } from "../disk/lock.js";
-import { storageErrorOf } from "../disk/storage-error.js";
-import type { ReadView, Store } from "../storage.js";
-import { flushOverlay } from "./flush.js";
-import { FullCheck } from "./full-check.js";
-import { fileBytes } from "./level/level.js";
-import { LevelRecords, type FileSizes } from "./level-records.js";
-import { cleanSlot, Overlay, storedOf } from "./overlay.js";
-import { mergePages } from "./range.js";
-import type { AppliedMark } from "./record.js";
-import { beginRun, endRun, markChecked, markSuspect } from "./run-mark.js";
-import { openIndex, SearchIndex, type IndexFiles } from "./search-index.js";
-import { LevelView } from "./view.js";
-import { Collector } from "./value-files/collector.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { Changes } from "../../select/view.ts";
+import type { Index, Term } from "../../raft/types.ts";
+import { lockDirectory, type DirectoryLock } from "../disk/lock.ts";
+import { storageErrorOf } from "../disk/storage-error.ts";
+import type { ReadView, Store } from "../storage.ts";
+import { flushOverlay } from "./flush.ts";
+import { FullCheck } from "./full-check.ts";
+import { fileBytes } from "./level/level.ts";
+import { LevelRecords, type FileSizes } from "./level-records.ts";
+import { cleanSlot, Overlay, storedOf } from "./overlay.ts";
+import { mergePages } from "./range.ts";
+import type { AppliedMark } from "./record.ts";
+import { beginRun, endRun, markChecked, markSuspect } from "./run-mark.ts";
+import { openIndex, SearchIndex, type IndexFiles } from "./search-index.ts";
+import { LevelView } from "./view.ts";
+import { Collector } from "./value-files/collector.ts";
 
 export interface LevelStoreOptions extends FileSizes {
   readonly dir: string;

@@ -1,10 +1,10 @@
 /**
  * Loads the indexes that the engine keeps in memory (pending states, parked demands and the lists of limits) from the records of a store.
  */
-import type { Engine } from "../../select/machine.js";
-import type { PendingRecord } from "../../select/leases/pending.js";
-import type { Demand } from "../../select/types.js";
-import type { Store } from "../storage.js";
+import type { Engine } from "../../select/machine.ts";
+import type { PendingRecord } from "../../select/leases/pending.ts";
+import type { Demand } from "../../select/types.ts";
+import type { Store } from "../storage.ts";
 
 /** Records read at once. */
 const loadPage = 10_000;

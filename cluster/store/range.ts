@@ -3,8 +3,8 @@
  * full scan takes.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { compareKeys } from "../../select/keys.js";
-import type { DbIterator } from "./level/level.js";
+import { compareKeys } from "../../select/keys.ts";
+import type { DbIterator } from "./level/level.ts";
 
 export type Page = readonly (readonly [key: string, value: unknown])[];
 

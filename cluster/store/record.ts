@@ -5,13 +5,13 @@
  * its key and value, and the store keeps a hash of all records (docs/decisions/003-hash-of-all-records.md).
  */
 import { crc32, inflateRawSync, zstdDecompressSync } from "node:zlib";
-import { decode, encode } from "../codec.js";
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Index, Term } from "../../raft/types.js";
-import { keys } from "../../select/keys.js";
-import type { Account } from "./value-files/value-files.js";
-import type { ValuePosition } from "./value-files/reader.js";
+import { decode, encode } from "../codec.ts";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { Index, Term } from "../../raft/types.ts";
+import { keys } from "../../select/keys.ts";
+import type { Account } from "./value-files/value-files.ts";
+import type { ValuePosition } from "./value-files/reader.ts";
 
 /** A record is `checksum (4 bytes, little endian) · msgpack`. */
 const checksumBytes = 4;

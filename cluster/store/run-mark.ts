@@ -10,8 +10,8 @@
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readIfThere } from "../disk/directory.js";
-import { checkLevelFiles } from "./level/check.js";
+import { readIfThere } from "../disk/directory.ts";
+import { checkLevelFiles } from "./level/check.ts";
 
 const markName = "unchecked";
 

@@ -6,11 +6,11 @@
  * beginning gets an error at the end if the hash of all records is wrong: a damaged store is not copied to other
  * members.
  */
-import type { CheckedPair, Cloned, LevelRecords } from "./level-records.js";
-import { damaged, StorageError } from "../disk/storage-error.js";
-import { pageBytes } from "./range.js";
-import { appliedKey, StateHash, type AppliedMark } from "./record.js";
-import type { ReadView } from "../storage.js";
+import type { CheckedPair, Cloned, LevelRecords } from "./level-records.ts";
+import { damaged, StorageError } from "../disk/storage-error.ts";
+import { pageBytes } from "./range.ts";
+import { appliedKey, StateHash, type AppliedMark } from "./record.ts";
+import type { ReadView } from "../storage.ts";
 
 type StoredPage = readonly (readonly [key: string, stored: Buffer])[];
 

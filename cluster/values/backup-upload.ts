@@ -4,20 +4,20 @@
  * The values of new entries go first, so a restore to the end of the log has them. The log does not wait for a store that
  * fails or is slow. Those values are copied later, like the ones that a search of all records finds.
  */
-import type { ObjectStore } from "../object-store/store.js";
-import type { Key } from "../../protocol/large-values.js";
-import type { Entry } from "../../raft/types.js";
-import { forEachAhead } from "../backup/ahead.js";
-import type { BackupFolder } from "../backup/folder.js";
-import { deleteAll } from "../backup/retention.js";
-import type { ValuesGap, ValuesUpload } from "../backup/uploader.js";
-import type { Time } from "../environment.js";
-import type { Store } from "../storage.js";
-import { copiesSource, listCopies, putCopy } from "./copies.js";
-import { ValuesFolder } from "./folder.js";
-import { idOf, ownName, withoutKeys, type Owner } from "./names.js";
-import { keysOfEntry, namedIn } from "./scan.js";
-import { copyValue, hasAnyValues, storesSource } from "./sources.js";
+import type { ObjectStore } from "../object-store/store.ts";
+import type { Key } from "../../protocol/large-values.ts";
+import type { Entry } from "../../raft/types.ts";
+import { forEachAhead } from "../backup/ahead.ts";
+import type { BackupFolder } from "../backup/folder.ts";
+import { deleteAll } from "../backup/retention.ts";
+import type { ValuesGap, ValuesUpload } from "../backup/uploader.ts";
+import type { Time } from "../environment.ts";
+import type { Store } from "../storage.ts";
+import { copiesSource, listCopies, putCopy } from "./copies.ts";
+import { ValuesFolder } from "./folder.ts";
+import { idOf, ownName, withoutKeys, type Owner } from "./names.ts";
+import { keysOfEntry, namedIn } from "./scan.ts";
+import { copyValue, hasAnyValues, storesSource } from "./sources.ts";
 
 export interface BackupUploadParts {
   readonly folder: BackupFolder;

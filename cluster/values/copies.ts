@@ -5,13 +5,13 @@
  * endian), and then the first part. It is written last, so the copy is complete if it exists. Part N has the suffix `.N`.
  * The key ID in the name lets a list tell which copies need the new key.
  */
-import type { Download } from "../object-store/store.js";
-import { keyText, type Key } from "../../protocol/large-values.js";
-import { DamageError } from "../backup/errors.js";
-import type { BackupFolder } from "../backup/folder.js";
-import { copiesPrefix } from "../backup/names.js";
-import { dayOf, keyAt } from "./names.js";
-import type { Source } from "./sources.js";
+import type { Download } from "../object-store/store.ts";
+import { keyText, type Key } from "../../protocol/large-values.ts";
+import { DamageError } from "../backup/errors.ts";
+import type { BackupFolder } from "../backup/folder.ts";
+import { copiesPrefix } from "../backup/names.ts";
+import { dayOf, keyAt } from "./names.ts";
+import type { Source } from "./sources.ts";
 
 export interface ListedCopy {
   readonly name: string;

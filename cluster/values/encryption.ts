@@ -8,7 +8,7 @@
 import { createCipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { open, unlink, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import { StoreError, type Download, type Upload } from "../object-store/store.js";
+import { StoreError, type Download, type Upload } from "../object-store/store.ts";
 
 /** No text begins with these bytes. The last one is the number of the format. */
 const magic = Buffer.from("\xffslct-value\x00\x9c\xe2\x4b\x01", "latin1");

@@ -1,13 +1,13 @@
 /**
  * The large values of one cluster in one store, as the sweep lists and deletes them, and its note there.
  */
-import type { ObjectStore } from "../object-store/store.js";
-import type { Key } from "../../protocol/large-values.js";
-import { forEachAhead } from "../backup/ahead.js";
-import { copiesPrefix } from "../backup/names.js";
-import { copiedKeyOf } from "./copies.js";
-import { idOf, noteName, ownKeyOf, valuesPrefixOf, type Owner } from "./names.js";
-import { decodeNote, encodeNote, type Note } from "./note.js";
+import type { ObjectStore } from "../object-store/store.ts";
+import type { Key } from "../../protocol/large-values.ts";
+import { forEachAhead } from "../backup/ahead.ts";
+import { copiesPrefix } from "../backup/names.ts";
+import { copiedKeyOf } from "./copies.ts";
+import { idOf, noteName, ownKeyOf, valuesPrefixOf, type Owner } from "./names.ts";
+import { decodeNote, encodeNote, type Note } from "./note.ts";
 
 export interface ListedValue {
   readonly name: string;

@@ -1,14 +1,14 @@
 /**
  * The change to another store: counts the values that it would strand, and copies the rest from an earlier store.
  */
-import type { Key } from "../../protocol/large-values.js";
-import { forEachAhead } from "../backup/ahead.js";
-import type { Time } from "../environment.js";
-import { StoreError, type ObjectStore } from "../object-store/store.js";
-import type { Store } from "../storage.js";
-import { idOf, isMadeBy, objectName, ownKeyOf, ownName, valuesPrefixOf, type Owner } from "./names.js";
-import { namedIn } from "./scan.js";
-import { takeOver, takeoversAtOnce, type TakeoverParts } from "./takeover.js";
+import type { Key } from "../../protocol/large-values.ts";
+import { forEachAhead } from "../backup/ahead.ts";
+import type { Time } from "../environment.ts";
+import { StoreError, type ObjectStore } from "../object-store/store.ts";
+import type { Store } from "../storage.ts";
+import { idOf, isMadeBy, objectName, ownKeyOf, ownName, valuesPrefixOf, type Owner } from "./names.ts";
+import { namedIn } from "./scan.ts";
+import { takeOver, takeoversAtOnce, type TakeoverParts } from "./takeover.ts";
 
 interface Records {
   readonly store: Pick<Store, "readView">;

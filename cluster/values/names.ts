@@ -9,7 +9,7 @@
  * the cluster (members/cluster-mark.ts), and a sweep deletes only what its own cluster has stored.
  */
 import { randomBytes } from "node:crypto";
-import { keyText, parseKey, type Key } from "../../protocol/large-values.js";
+import { keyText, parseKey, type Key } from "../../protocol/large-values.ts";
 
 export interface Owner {
   readonly clusterId: string;

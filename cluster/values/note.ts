@@ -7,7 +7,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
-import type { Index } from "../../raft/types.js";
+import type { Index } from "../../raft/types.ts";
 
 export interface Note {
   /** The index of the records that the last sweep has read. */

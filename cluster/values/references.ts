@@ -2,13 +2,13 @@
  * Collects the references to large values in all records, each with the runs that need it. Text that only looks like a
  * key is no reference.
  */
-import { isReference, keyMark, parseKey, type Key } from "../../protocol/large-values.js";
-import { isEnvelope } from "../../runs/format/run.js";
-import { keys } from "../../select/keys.js";
-import { withoutParts } from "../../select/states/packed.js";
-import type { Raw, State, Waiter } from "../../select/types.js";
-import { unpackedEntry } from "../requests/journal-packing.js";
-import { decodeRecord } from "../store/record.js";
+import { isReference, keyMark, parseKey, type Key } from "../../protocol/large-values.ts";
+import { isEnvelope } from "../../runs/format/run.ts";
+import { keys } from "../../select/keys.ts";
+import { withoutParts } from "../../select/states/packed.ts";
+import type { Raw, State, Waiter } from "../../select/types.ts";
+import { unpackedEntry } from "../requests/journal-packing.ts";
+import { decodeRecord } from "../store/record.ts";
 
 export interface Need {
   readonly key: Key;

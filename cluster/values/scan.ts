@@ -3,17 +3,17 @@
  * codecs, and also finds text that only looks like a key. That is right for keeping and copying values, where a key too many
  * does no harm. references.ts is for reporting missing ones.
  */
-import { keyMark, keysIn, parseKey, type Key } from "../../protocol/large-values.js";
-import type { Entry } from "../../raft/types.js";
-import type { Command } from "../../select/command.js";
-import { keys } from "../../select/keys.js";
-import type { Raw } from "../../select/types.js";
-import { decodeEntry, stampOf } from "../codec.js";
-import type { Time } from "../environment.js";
-import { unpackedEntry } from "../requests/journal-packing.js";
-import type { ReadView } from "../storage.js";
-import { restFor } from "../store/range.js";
-import { decodeRecord } from "../store/record.js";
+import { keyMark, keysIn, parseKey, type Key } from "../../protocol/large-values.ts";
+import type { Entry } from "../../raft/types.ts";
+import type { Command } from "../../select/command.ts";
+import { keys } from "../../select/keys.ts";
+import type { Raw } from "../../select/types.ts";
+import { decodeEntry, stampOf } from "../codec.ts";
+import type { Time } from "../environment.ts";
+import { unpackedEntry } from "../requests/journal-packing.ts";
+import type { ReadView } from "../storage.ts";
+import { restFor } from "../store/range.ts";
+import { decodeRecord } from "../store/record.ts";
 
 /** The part of the time in which the scan reads records. */
 const readShare = 0.5;

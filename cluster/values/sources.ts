@@ -2,12 +2,12 @@
  * Finds a large value in the places that may have it, and copies it with a check of its hash.
  */
 import { createHash } from "node:crypto";
-import { StoreError, type Download, type ObjectStore, type Upload } from "../object-store/store.js";
-import { transfer } from "../object-store/transfer.js";
-import type { Key } from "../../protocol/large-values.js";
-import { DamageError } from "../backup/errors.js";
-import { decrypted } from "./encryption.js";
-import { isMadeBy, objectName, ownName, valuesPrefixOf, type Owner } from "./names.js";
+import { StoreError, type Download, type ObjectStore, type Upload } from "../object-store/store.ts";
+import { transfer } from "../object-store/transfer.ts";
+import type { Key } from "../../protocol/large-values.ts";
+import { DamageError } from "../backup/errors.ts";
+import { decrypted } from "./encryption.ts";
+import { isMadeBy, objectName, ownName, valuesPrefixOf, type Owner } from "./names.ts";
 
 /** One attempt to read a value. @returns undefined if this place lacks it */
 export type Source = (key: Key, signal: AbortSignal) => Promise<Download | undefined>;

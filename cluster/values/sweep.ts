@@ -4,12 +4,12 @@
  *
  * Nothing counts references, so retention, forks and commits that never happened need no care.
  */
-import type { Key, SweepOut } from "../../protocol/large-values.js";
-import type { Index } from "../../raft/types.js";
-import { forEachAhead } from "../backup/ahead.js";
-import type { ListedValue, ValuesFolder } from "./folder.js";
-import { notedMax, type Note } from "./note.js";
-import { takeoversAtOnce } from "./takeover.js";
+import type { Key, SweepOut } from "../../protocol/large-values.ts";
+import type { Index } from "../../raft/types.ts";
+import { forEachAhead } from "../backup/ahead.ts";
+import type { ListedValue, ValuesFolder } from "./folder.ts";
+import { notedMax, type Note } from "./note.ts";
+import { takeoversAtOnce } from "./takeover.ts";
 
 export interface SweepOptions {
   readonly folders: readonly SweptFolder[];

@@ -2,12 +2,12 @@
  * Gives a restored cluster its own objects of the values that earlier clusters have stored. It then needs nothing in their
  * folders, and its sweep deletes these values in time.
  */
-import { transfer } from "../object-store/transfer.js";
-import type { Key } from "../../protocol/large-values.js";
-import { forEachAhead } from "../backup/ahead.js";
-import { isMadeBy, keyAt, objectName, ownName, type Owner } from "./names.js";
-import { copyValue, storesSource, type Source } from "./sources.js";
-import { putValue, type ValuesTarget } from "./value-store.js";
+import { transfer } from "../object-store/transfer.ts";
+import type { Key } from "../../protocol/large-values.ts";
+import { forEachAhead } from "../backup/ahead.ts";
+import { isMadeBy, keyAt, objectName, ownName, type Owner } from "./names.ts";
+import { copyValue, storesSource, type Source } from "./sources.ts";
+import { putValue, type ValuesTarget } from "./value-store.ts";
 
 export interface TakeoverParts extends Pick<ValuesTarget, "stores" | "local" | "encryptsIn"> {
   readonly owner: Owner;

@@ -1,13 +1,13 @@
 /**
  * Writes and reads the objects of large values, as streams.
  */
-import { StoreError, type ObjectStore, type Upload } from "../object-store/store.js";
-import { SlctError } from "../../protocol/errors.js";
-import { keyText } from "../../protocol/large-values.js";
-import type { ValueStore } from "../node.js";
-import { withEncrypted } from "./encryption.js";
-import { newKey, objectName, withoutKeys, type Owner } from "./names.js";
-import { findValue } from "./sources.js";
+import { StoreError, type ObjectStore, type Upload } from "../object-store/store.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { keyText } from "../../protocol/large-values.ts";
+import type { ValueStore } from "../node.ts";
+import { withEncrypted } from "./encryption.ts";
+import { newKey, objectName, withoutKeys, type Owner } from "./names.ts";
+import { findValue } from "./sources.ts";
 
 /** Where a cluster keeps its large values, and for how long. */
 export interface ValuesTarget {

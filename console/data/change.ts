@@ -4,12 +4,12 @@
  * All requests of a change have one Request-Id, so the change takes effect once, however often it is confirmed.
  */
 import type { ComponentChild } from "preact";
-import { randomHex } from "../../sdk/client/http/request.js";
-import type { Call } from "../../sdk/client/http/transport.js";
-import { isSlctError } from "../../sdk/values/errors.js";
-import { readJson } from "./json.js";
-import { requester } from "./session.js";
-import { inOwnWords } from "./wording.js";
+import { randomHex } from "../../sdk/client/http/request.ts";
+import type { Call } from "../../sdk/client/http/transport.ts";
+import { isSlctError } from "../../sdk/values/errors.ts";
+import { readJson } from "./json.ts";
+import { requester } from "./session.ts";
+import { inOwnWords } from "./wording.ts";
 
 /** What a change would meet, such as its dry run. */
 export interface Outlook {

@@ -1,6 +1,6 @@
 /** JSON of users. `1.0` and long decimals are kept as raw JSON, which `JSON.stringify` writes unchanged. */
-import { isBytes, isReference } from "../../protocol/large-values.js";
-import { readableJson } from "../../runs/views/value-text.js";
+import { isBytes, isReference } from "../../protocol/large-values.ts";
+import { readableJson } from "../../runs/views/value-text.ts";
 
 const { rawJSON, isRawJSON } = JSON as { rawJSON?: (text: string) => unknown; isRawJSON?: (it: unknown) => boolean };
 

@@ -1,11 +1,11 @@
 /** Reads that repeat while the tab is visible. Unlike a stream of events, they cost no more on a busy cluster. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { pageMax } from "../../protocol/http/paths.js";
-import type { SlctError } from "../../sdk/client.js";
-import type { Call } from "../../sdk/client/http/transport.js";
-import { cell } from "./cell.js";
-import { readJson } from "./json.js";
-import { logIndex, requester, scopes } from "./session.js";
+import { pageMax } from "../../protocol/http/paths.ts";
+import type { SlctError } from "../../sdk/client.ts";
+import type { Call } from "../../sdk/client/http/transport.ts";
+import { cell } from "./cell.ts";
+import { readJson } from "./json.ts";
+import { logIndex, requester, scopes } from "./session.ts";
 
 /** `restMs` is the pause until the next read. Responses that were much work for the node make it longer. */
 export type Get = { <T>(path: string, query?: Call["query"], waitMs?: number): Promise<T>; restMs: number };

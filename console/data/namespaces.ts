@@ -1,8 +1,8 @@
 /** Reads what each namespace has for itself, such as its limits and its schedules. */
-import { namespaceOf } from "../../protocol/frozen/names.js";
-import type { NamespacesOut } from "../../protocol/http/inspection.js";
-import type { Get } from "./live.js";
-import { scopes } from "./session.js";
+import { namespaceOf } from "../../protocol/frozen/names.ts";
+import type { NamespacesOut } from "../../protocol/http/inspection.ts";
+import type { Get } from "./live.ts";
+import { scopes } from "./session.ts";
 
 const spacesMax = 50;
 

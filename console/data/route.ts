@@ -1,7 +1,7 @@
 /** The address of a view: `#/view/name?query`. */
-import { splitId } from "../../protocol/frozen/names.js";
-import { isWorkflowName } from "../../protocol/names.js";
-import { cell } from "./cell.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import { isWorkflowName } from "../../protocol/names.ts";
+import { cell } from "./cell.ts";
 
 function current() {
   const [, view, encoded = "", query] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];

@@ -1,10 +1,10 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
-import { isEnd } from "../../runs/views/summary.js";
-import { runPath } from "../../protocol/http/paths.js";
-import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.js";
-import type { SlctError } from "../../sdk/client.js";
-import { pace, useLive, type Get } from "./live.js";
-import { readOnce } from "./session.js";
+import { isEnd } from "../../runs/views/summary.ts";
+import { runPath } from "../../protocol/http/paths.ts";
+import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.ts";
+import type { SlctError } from "../../sdk/client.ts";
+import { pace, useLive, type Get } from "./live.ts";
+import { readOnce } from "./session.ts";
 
 /** A page of a timeline. A cursor is a position in the journal, from which `order` reads backwards or forwards. */
 export interface TimelinePosition {

@@ -1,11 +1,11 @@
 /** Turns the filters of the list of runs into requests, and counts the runs that pass them. */
-import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
-import { present } from "../../protocol/frozen/present.js";
-import { mergedWarnings, type RunCountOut } from "../../protocol/http/queries.js";
-import { runStatuses, type RunStatusFilter } from "../../protocol/http/runs.js";
-import type { Get } from "./live.js";
-import { scopes } from "./session.js";
-import { countsOf, readRunCounts, type RunFilter } from "./summary.js";
+import { ambiguityOf, parseDuration } from "../../protocol/duration.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { mergedWarnings, type RunCountOut } from "../../protocol/http/queries.ts";
+import { runStatuses, type RunStatusFilter } from "../../protocol/http/runs.ts";
+import type { Get } from "./live.ts";
+import { scopes } from "./session.ts";
+import { countsOf, readRunCounts, type RunFilter } from "./summary.ts";
 
 export type RunSearch = RunFilter & { where?: string };
 

@@ -1,12 +1,12 @@
 /** The connection to the node that served the page: the token, its rights, and requests. */
-import { createClient, type SlctError } from "../../sdk/client.js";
-import { splitId } from "../../protocol/frozen/names.js";
-import { Requester } from "../../sdk/client/http/request.js";
-import { Transport, type Call } from "../../sdk/client/http/transport.js";
-import type { TokenOut } from "../../protocol/http/inspection.js";
-import { cell } from "./cell.js";
-import { readJson } from "./json.js";
-import { arrival, forgetPerson, signedInPerson } from "./sign-in.js";
+import { createClient, type SlctError } from "../../sdk/client.ts";
+import { splitId } from "../../protocol/frozen/names.ts";
+import { Requester } from "../../sdk/client/http/request.ts";
+import { Transport, type Call } from "../../sdk/client/http/transport.ts";
+import type { TokenOut } from "../../protocol/http/inspection.ts";
+import { cell } from "./cell.ts";
+import { readJson } from "./json.ts";
+import { arrival, forgetPerson, signedInPerson } from "./sign-in.ts";
 
 // `slct console` passes the token of an embedded node in the fragment, which a browser sends to no server.
 const [, passed] = /^#token=([\w-]+)$/.exec(location.hash) ?? [];

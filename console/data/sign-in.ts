@@ -1,9 +1,9 @@
 /** Signs a person in at the issuer, by the code flow with PKCE. The tokens stay in this tab. */
 import * as oauth from "oauth4webapi";
-import { discover, isProtected, requestOptions } from "../../login/issuer.js";
-import { clientOf, failureOf, loginOf, revoke, scopeAt, type Login, type Registration } from "../../login/login.js";
-import { SignedIn } from "../../login/signed-fetch.js";
-import type { SignInOut } from "../../protocol/http/sign-in.js";
+import { discover, isProtected, requestOptions } from "../../login/issuer.ts";
+import { clientOf, failureOf, loginOf, revoke, scopeAt, type Login, type Registration } from "../../login/login.ts";
+import { SignedIn } from "../../login/signed-fetch.ts";
+import type { SignInOut } from "../../protocol/http/sign-in.ts";
 
 /** What the page remembers while the browser is at the issuer. */
 interface Departure extends Registration {

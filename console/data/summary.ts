@@ -1,16 +1,16 @@
 /** Counts by status, and what all views know of the cluster: its health, its holds and the findings. */
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { CountsOut, Status } from "../../protocol/http/responses.js";
-import type { HealthOut } from "../../protocol/health.js";
-import type { HoldsOut } from "../../protocol/http/holds.js";
-import type { FindingOut } from "../../protocol/http/inspection.js";
-import { scopesOf } from "../../protocol/frozen/names.js";
-import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/http/runs.js";
-import { pace, readList, useLive, type Get } from "./live.js";
-import { looksLikeRun } from "./route.js";
-import { scopes, settings } from "./session.js";
-import { thingsOf } from "./things.js";
+import type { CountsOut, Status } from "../../protocol/http/responses.ts";
+import type { HealthOut } from "../../protocol/health.ts";
+import type { HoldsOut } from "../../protocol/http/holds.ts";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
+import { scopesOf } from "../../protocol/frozen/names.ts";
+import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/http/runs.ts";
+import { pace, readList, useLive, type Get } from "./live.ts";
+import { looksLikeRun } from "./route.ts";
+import { scopes, settings } from "./session.ts";
+import { thingsOf } from "./things.ts";
 
 export const statuses = ["waiting", "pending", "running", "paused", "failed", "done"] as const;
 

@@ -1,5 +1,5 @@
 /** Joins the findings that have one cause, so that each thing that needs a person counts once. No I/O. */
-import type { FindingOut } from "../../protocol/http/inspection.js";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
 
 /** Each result stands for all of its `Members`. The oldest comes first. */
 export function thingsOf(findings: readonly FindingOut[]): FindingOut[] {

@@ -1,15 +1,15 @@
 /** What a person can do to states and channels. The actions on runs: run/actions.tsx. */
-import { channelPath, statePath } from "../../protocol/http/paths.js";
-import type { ResultOut, StateOut } from "../../protocol/http/responses.js";
-import { cancelChannel } from "../../protocol/frozen/names.js";
-import { isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { ignoring, isSlctError } from "../../sdk/values/errors.js";
-import type { Outlook, Sending } from "../data/change.js";
-import { valueOf } from "../data/json.js";
-import { readOnce } from "../data/session.js";
-import type { Action } from "./buttons.js";
-import { askToChange } from "./change.js";
-import { count } from "./time.js";
+import { channelPath, statePath } from "../../protocol/http/paths.ts";
+import type { ResultOut, StateOut } from "../../protocol/http/responses.ts";
+import { cancelChannel } from "../../protocol/frozen/names.ts";
+import { isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.ts";
+import { ignoring, isSlctError } from "../../sdk/values/errors.ts";
+import type { Outlook, Sending } from "../data/change.ts";
+import { valueOf } from "../data/json.ts";
+import { readOnce } from "../data/session.ts";
+import type { Action } from "./buttons.tsx";
+import { askToChange } from "./change.tsx";
+import { count } from "./time.tsx";
 
 /** The callers of an open run would wait for ever if it were deleted. */
 const isOpenRun = ({ ID, Selects }: StateOut) =>

@@ -1,7 +1,7 @@
 /** Counts over time as bars. */
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { moment, number } from "./time.js";
+import { moment, number } from "./time.tsx";
 
 type Props = { points: (readonly [at: number, count: number])[]; from: number; stepMs: number; steps: number };
 const height = 147;

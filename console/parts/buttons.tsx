@@ -1,11 +1,11 @@
 /** The buttons of actions, for one item or for marked rows. A token gets no button for which it has no right. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { Change, Outcome } from "../data/change.js";
-import { route } from "../data/route.js";
-import { mayWrite } from "../data/session.js";
-import { askToChange, askToChangeAll, changeAtOnce, type Question } from "./change.js";
-import { Button } from "./page.js";
-import { count } from "./time.js";
+import type { Change, Outcome } from "../data/change.ts";
+import { route } from "../data/route.ts";
+import { mayWrite } from "../data/session.ts";
+import { askToChange, askToChangeAll, changeAtOnce, type Question } from "./change.tsx";
+import { Button } from "./page.tsx";
+import { count } from "./time.tsx";
 
 type Item = { readonly ID: string };
 

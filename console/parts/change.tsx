@@ -5,12 +5,12 @@
  */
 import type { ComponentChild, ComponentType } from "preact";
 import { useLayoutEffect } from "preact/hooks";
-import { cell } from "../data/cell.js";
-import { Attempt, type Change, type Ending, type Outcome } from "../data/change.js";
-import { refresh } from "../data/live.js";
-import { Dialog, question, toast } from "./dialog.js";
-import { Button } from "./page.js";
-import { count, number } from "./time.js";
+import { cell } from "../data/cell.ts";
+import { Attempt, type Change, type Ending, type Outcome } from "../data/change.ts";
+import { refresh } from "../data/live.ts";
+import { Dialog, question, toast } from "./dialog.tsx";
+import { Button } from "./page.tsx";
+import { count, number } from "./time.tsx";
 
 export interface Question {
   /** Its first word is the text of the confirmation. */

@@ -1,16 +1,16 @@
 /** Selects as Go code, JSON as a tree, and requests as commands. */
 import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { CaseOut } from "../../protocol/http/responses.js";
-import { isBytes, isReference } from "../../protocol/large-values.js";
-import { excerpt, membersOf } from "../data/json.js";
-import { token } from "../data/session.js";
-import { showError, toast } from "./dialog.js";
-import { LargeValue } from "./large-value.js";
-import { Channel } from "./names.js";
-import { Button, Section } from "./page.js";
-import { moment, number } from "./time.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { CaseOut } from "../../protocol/http/responses.ts";
+import { isBytes, isReference } from "../../protocol/large-values.ts";
+import { excerpt, membersOf } from "../data/json.ts";
+import { token } from "../data/session.ts";
+import { showError, toast } from "./dialog.tsx";
+import { LargeValue } from "./large-value.tsx";
+import { Channel } from "./names.tsx";
+import { Button, Section } from "./page.tsx";
+import { moment, number } from "./time.tsx";
 
 export type Case = CaseOut & { readonly After?: string };
 

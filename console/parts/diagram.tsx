@@ -1,9 +1,9 @@
 /** Draws who waits for whom. An arrow goes from the one that waits to what it waits for. */
 import { Graph, layout, type EdgeLabel, type GraphLabel, type NodeLabel } from "@dagrejs/dagre";
 import { useId, useMemo } from "preact/hooks";
-import type { LinkOut } from "../../protocol/http/inspection.js";
-import { cell } from "../data/cell.js";
-import { channelUrl, runOrStateUrl } from "../data/route.js";
+import type { LinkOut } from "../../protocol/http/inspection.ts";
+import { cell } from "../data/cell.ts";
+import { channelUrl, runOrStateUrl } from "../data/route.ts";
 
 export type Box = { readonly text: string; readonly look?: "chan" | "nobody" | "many"; readonly url?: string };
 export const stateBox = (id: string): Box => ({ text: id, url: runOrStateUrl(id) });

@@ -1,8 +1,8 @@
 /** The dialog above the page, and the message after an action. The dialogs of changes: change.tsx. */
 import type { ComponentChild, ComponentChildren, ComponentType } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { cell } from "../data/cell.js";
-import { Button } from "./page.js";
+import { cell } from "../data/cell.ts";
+import { Button } from "./page.tsx";
 
 /** The open dialog: a notice that the user only reads, or a component that draws a {@link Dialog}. */
 export const question = cell<{ title: string; text: ComponentChild } | ComponentType | undefined>(undefined);

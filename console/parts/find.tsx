@@ -1,11 +1,11 @@
 /** Finds runs by a part of their IDs or by a label, and states and channels by their beginning. Enter opens the first. */
 import { useState } from "preact/hooks";
-import type { ChannelOut, StateOut } from "../../protocol/http/responses.js";
-import type { RunSummaryOut } from "../../protocol/http/runs.js";
-import { pace, readList, startAt, useLive, type Get } from "../data/live.js";
-import { channelUrl, runOrStateUrl, searchUrl } from "../data/route.js";
-import { queryFor } from "../data/runs.js";
-import { Channel, StateLink } from "./names.js";
+import type { ChannelOut, StateOut } from "../../protocol/http/responses.ts";
+import type { RunSummaryOut } from "../../protocol/http/runs.ts";
+import { pace, readList, startAt, useLive, type Get } from "../data/live.ts";
+import { channelUrl, runOrStateUrl, searchUrl } from "../data/route.ts";
+import { queryFor } from "../data/runs.ts";
+import { Channel, StateLink } from "./names.tsx";
 
 async function lookUp(get: Get, text: string) {
   const range = { from: startAt(text), limit: 5 };

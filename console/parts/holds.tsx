@@ -1,11 +1,11 @@
 /** The holds of the cluster, and the buttons that begin and end one. */
-import { splitId } from "../../protocol/frozen/names.js";
-import { holdText, releaseOutcome, scopeText, type HoldOut, type HoldsOut } from "../../protocol/http/holds.js";
-import { isWorkflowName } from "../../protocol/names.js";
-import { mayWrite, readOnce, settings } from "../data/session.js";
-import { askToChange } from "./change.js";
-import { Button } from "./page.js";
-import { Age } from "./time.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import { holdText, releaseOutcome, scopeText, type HoldOut, type HoldsOut } from "../../protocol/http/holds.ts";
+import { isWorkflowName } from "../../protocol/names.ts";
+import { mayWrite, readOnce, settings } from "../data/session.ts";
+import { askToChange } from "./change.tsx";
+import { Button } from "./page.tsx";
+import { Age } from "./time.tsx";
 
 export function HoldLine({ hold }: { hold: HoldOut }) {
   return (

@@ -1,12 +1,12 @@
 /** A large value or bytes: the size and the beginning, more of it on request, and a download. */
 import { useState } from "preact/hooks";
-import { isBytes, type Bytes, type Reference } from "../../protocol/large-values.js";
-import { byteCountText } from "../../runs/views/value-text.js";
-import { fromBase64 } from "../../sdk/values/stored/bytes.js";
-import { excerpt } from "../data/json.js";
-import { requester } from "../data/session.js";
-import { showError } from "./dialog.js";
-import { Button } from "./page.js";
+import { isBytes, type Bytes, type Reference } from "../../protocol/large-values.ts";
+import { byteCountText } from "../../runs/views/value-text.ts";
+import { fromBase64 } from "../../sdk/values/stored/bytes.ts";
+import { excerpt } from "../data/json.ts";
+import { requester } from "../data/session.ts";
+import { showError } from "./dialog.tsx";
+import { Button } from "./page.tsx";
 
 /** The page shows at most this many characters, because a browser draws long texts slowly. */
 const shownLengthMax = 100_000;

@@ -1,13 +1,13 @@
 /** What a person can do to a limit: the changes of `slct limit set` and `slct limit reset`. */
-import { splitId } from "../../protocol/frozen/names.js";
-import type { LimitOut, LimitsOut } from "../../protocol/limits.js";
-import { queryText } from "../../protocol/http/paths.js";
-import type { SetLimitBody } from "../../protocol/http/run-requests.js";
-import { limitNameOf } from "../../runs/views/limits.js";
-import type { Sending } from "../data/change.js";
-import { mayWrite, readOnce } from "../data/session.js";
-import { askToChange } from "./change.js";
-import { Button } from "./page.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import type { LimitOut, LimitsOut } from "../../protocol/limits.ts";
+import { queryText } from "../../protocol/http/paths.ts";
+import type { SetLimitBody } from "../../protocol/http/run-requests.ts";
+import { limitNameOf } from "../../runs/views/limits.ts";
+import type { Sending } from "../data/change.ts";
+import { mayWrite, readOnce } from "../data/session.ts";
+import { askToChange } from "./change.tsx";
+import { Button } from "./page.tsx";
 
 interface Target {
   /** The ID of the limit's state. */

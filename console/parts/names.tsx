@@ -1,9 +1,9 @@
 /** Names, which are always links, and the wait line that joins them to a sentence. */
 import type { ComponentChild } from "preact";
-import type { Status } from "../../protocol/http/responses.js";
-import type { PartyOut } from "../../protocol/http/inspection.js";
-import { channelUrl, runOrStateUrl } from "../data/route.js";
-import { Icon } from "./icon.js";
+import type { Status } from "../../protocol/http/responses.ts";
+import type { PartyOut } from "../../protocol/http/inspection.ts";
+import { channelUrl, runOrStateUrl } from "../data/route.ts";
+import { Icon } from "./icon.tsx";
 
 export const StateLink = ({ id, status, to }: { id: string; status?: Status | undefined; to?: string }) => (
   <a class="name" href={to ?? runOrStateUrl(id)} title={id}>

@@ -1,7 +1,7 @@
 /** What views are made of: title, sections, buttons, and the look of a read without data. */
 import type { ComponentChildren as Children } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { refresh, type Live } from "../data/live.js";
+import { refresh, type Live } from "../data/live.ts";
 
 /** A new view puts the focus on its title. */
 export function Head({ title, text, children }: { title: Children; text?: Children; children?: Children }) {

@@ -1,6 +1,6 @@
 /** Keeps the position in a list in its entry of the browser's history, so that Back returns there. */
 import { useEffect, useRef } from "preact/hooks";
-import { route } from "../data/route.js";
+import { route } from "../data/route.ts";
 
 /** The list may have become shorter, so the page stops to look for the position after this time. */
 const restoringMsMax = 10_000;

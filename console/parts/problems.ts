@@ -1,5 +1,5 @@
 /** The label of each problem of a run. */
-import type { RunProblemOut } from "../../protocol/http/runs.js";
+import type { RunProblemOut } from "../../protocol/http/runs.ts";
 
 export const problemLabels: Readonly<Record<RunProblemOut["Code"], string>> = {
   retrying: "Retrying",

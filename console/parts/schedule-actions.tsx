@@ -1,11 +1,11 @@
 /** What a person can do to schedules. */
-import { prefixOf, scheduleName } from "../../protocol/names.js";
-import { skippedText } from "../../runs/views/change-text.js";
-import type { Client } from "../../sdk/client.js";
-import { schedules } from "../../sdk/schedules.js";
-import type { Sending } from "../data/change.js";
-import { inNamespace } from "../data/session.js";
-import { changeAtOnce } from "./change.js";
+import { prefixOf, scheduleName } from "../../protocol/names.ts";
+import { skippedText } from "../../runs/views/change-text.ts";
+import type { Client } from "../../sdk/client.ts";
+import { schedules } from "../../sdk/schedules.ts";
+import type { Sending } from "../data/change.ts";
+import { inNamespace } from "../data/session.ts";
+import { changeAtOnce } from "./change.tsx";
 
 const titles = { trigger: "Run", pause: "Pause", resume: "Resume" };
 

@@ -1,10 +1,10 @@
 /** Counts by status that lead to their lists, and findings in a few words. */
-import type { FindingOut } from "../../protocol/http/inspection.js";
-import type { RunSummaryOut } from "../../protocol/http/runs.js";
-import { isAboutWait, useFinding, useSummary, type Counts } from "../data/summary.js";
-import { Icon, type Glyph } from "./icon.js";
-import { Button, Progress } from "./page.js";
-import { problemLabels } from "./problems.js";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
+import type { RunSummaryOut } from "../../protocol/http/runs.ts";
+import { isAboutWait, useFinding, useSummary, type Counts } from "../data/summary.ts";
+import { Icon, type Glyph } from "./icon.tsx";
+import { Button, Progress } from "./page.tsx";
+import { problemLabels } from "./problems.ts";
 
 type StripProps<S> = {
   of: readonly S[];

@@ -1,10 +1,10 @@
 /** Tables. A list has any length: it reads page by page, and draws and refreshes only the pages in sight. */
 import type { ComponentChild } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { pace, readList, refresh, useLive, type Source } from "../data/live.js";
-import { route, setQuery } from "../data/route.js";
-import { Button, Progress } from "./page.js";
-import { usePosition } from "./position.js";
+import { pace, readList, refresh, useLive, type Source } from "../data/live.ts";
+import { route, setQuery } from "../data/route.ts";
+import { Button, Progress } from "./page.tsx";
+import { usePosition } from "./position.ts";
 
 /** The cell under each heading. */
 export type Columns<T> = Record<string, (item: T) => ComponentChild>;

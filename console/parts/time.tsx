@@ -1,5 +1,5 @@
 /** Numbers, ages, countdowns and times of day. */
-import { cell } from "../data/cell.js";
+import { cell } from "../data/cell.ts";
 
 export const minuteMs = 60_000;
 export const hourMs = 60 * minuteMs;

@@ -1,21 +1,21 @@
 /** What a person can do to runs. */
-import { askWaitMs } from "../../runs/format/ask.js";
-import { requestNameIn } from "../../protocol/names.js";
-import { pageMax, runPath } from "../../protocol/http/paths.js";
-import type { AnsweredOut, BriefOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.js";
-import { interruptionSentence } from "../../runs/views/change-text.js";
-import { inboxesOf } from "../../runs/views/waiting.js";
-import { ignoring } from "../../sdk/values/errors.js";
-import type { Change, Outlook, Sending } from "../data/change.js";
-import { valueOf } from "../data/json.js";
-import { runUrl } from "../data/route.js";
-import { hasEnded, withProblem } from "../data/run.js";
-import { mayWrite, readOnce, rights } from "../data/session.js";
-import { Buttons, type Action } from "../parts/buttons.js";
-import { askToChange } from "../parts/change.js";
-import { Tree } from "../parts/code.js";
-import { Button } from "../parts/page.js";
-import { askToFork, askToResume, askToRetry, markedRepair, mayRetry } from "./repairs.js";
+import { askWaitMs } from "../../runs/format/ask.ts";
+import { requestNameIn } from "../../protocol/names.ts";
+import { pageMax, runPath } from "../../protocol/http/paths.ts";
+import type { AnsweredOut, BriefOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.ts";
+import { interruptionSentence } from "../../runs/views/change-text.ts";
+import { inboxesOf } from "../../runs/views/waiting.ts";
+import { ignoring } from "../../sdk/values/errors.ts";
+import type { Change, Outlook, Sending } from "../data/change.ts";
+import { valueOf } from "../data/json.ts";
+import { runUrl } from "../data/route.ts";
+import { hasEnded, withProblem } from "../data/run.ts";
+import { mayWrite, readOnce, rights } from "../data/session.ts";
+import { Buttons, type Action } from "../parts/buttons.tsx";
+import { askToChange } from "../parts/change.tsx";
+import { Tree } from "../parts/code.tsx";
+import { Button } from "../parts/page.tsx";
+import { askToFork, askToResume, askToRetry, markedRepair, mayRetry } from "./repairs.tsx";
 
 /** Checks that the run is still the open run that the page has shown. `warningOf` adds what the change would disturb. */
 function whileOpen(

@@ -1,6 +1,6 @@
 /** What the address of a run says: the page of its timeline, its unfolded children, and the chosen record. */
-import { setQuery } from "../data/route.js";
-import type { TimelinePosition } from "../data/run.js";
+import { setQuery } from "../data/route.ts";
+import type { TimelinePosition } from "../data/run.ts";
 
 export interface Address {
   readonly place: TimelinePosition;

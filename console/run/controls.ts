@@ -1,6 +1,6 @@
 /** Turns the actions of an explanation into the buttons, links and advice of a page. Pure. */
-import { changesByHand, objectionToChange } from "../../runs/format/internal.js";
-import { repairPrefaces, type Action, type RepairAdvice } from "../../runs/views/advice.js";
+import { changesByHand, objectionToChange } from "../../runs/format/internal.ts";
+import { repairPrefaces, type Action, type RepairAdvice } from "../../runs/views/advice.ts";
 
 export interface Page {
   /** The run or the state that the page shows. */

@@ -1,25 +1,25 @@
 /** Draws the explanation of a run or a state: its sentences, and its actions as buttons and links. */
 import type { ComponentChild } from "preact";
-import type { Explanation } from "../../runs/views/explanation.js";
-import type { WaitOut, WhyOut } from "../../protocol/http/inspection.js";
-import { runPath } from "../../protocol/http/paths.js";
-import type { Phrase, Time } from "../../runs/views/phrase.js";
-import type { RunOut, RunsOut } from "../../protocol/http/runs.js";
-import type { Situation, Surroundings } from "../../runs/views/situation.js";
-import { readSurroundings } from "../../sdk/client/runs/blockers.js";
-import { pace, useLive, type Get } from "../data/live.js";
-import { runOrStateUrl, runsUrl, runUrl } from "../data/route.js";
-import { mayWrite, post, readOnce } from "../data/session.js";
-import { askToReceive, askToSend } from "../parts/actions.js";
-import { askFor } from "../parts/buttons.js";
-import { showError } from "../parts/dialog.js";
-import { Channel, Nobody, Party, StateLink, WaitLine } from "../parts/names.js";
-import { Button, Link } from "../parts/page.js";
-import { Age, Countdown, moment, timeSpan } from "../parts/time.js";
-import { askToRequest, askToTell, endings, maySignal } from "./actions.js";
-import { adviceOf, controlsOf, repairControlsOf, type Control, type RunChange } from "./controls.js";
-import { askToRepair, askToResume, askToRetry } from "./repairs.js";
-import { Trace } from "./trace.js";
+import type { Explanation } from "../../runs/views/explanation.ts";
+import type { WaitOut, WhyOut } from "../../protocol/http/inspection.ts";
+import { runPath } from "../../protocol/http/paths.ts";
+import type { Phrase, Time } from "../../runs/views/phrase.ts";
+import type { RunOut, RunsOut } from "../../protocol/http/runs.ts";
+import type { Situation, Surroundings } from "../../runs/views/situation.ts";
+import { readSurroundings } from "../../sdk/client/runs/blockers.ts";
+import { pace, useLive, type Get } from "../data/live.ts";
+import { runOrStateUrl, runsUrl, runUrl } from "../data/route.ts";
+import { mayWrite, post, readOnce } from "../data/session.ts";
+import { askToReceive, askToSend } from "../parts/actions.tsx";
+import { askFor } from "../parts/buttons.tsx";
+import { showError } from "../parts/dialog.tsx";
+import { Channel, Nobody, Party, StateLink, WaitLine } from "../parts/names.tsx";
+import { Button, Link } from "../parts/page.tsx";
+import { Age, Countdown, moment, timeSpan } from "../parts/time.tsx";
+import { askToRequest, askToTell, endings, maySignal } from "./actions.tsx";
+import { adviceOf, controlsOf, repairControlsOf, type Control, type RunChange } from "./controls.ts";
+import { askToRepair, askToResume, askToRetry } from "./repairs.tsx";
+import { Trace } from "./trace.tsx";
 
 const partnersMax = 4;
 const evidence = {

@@ -1,20 +1,20 @@
 /** The page of one run. */
 import { useEffect } from "preact/hooks";
-import { isRunData } from "../../runs/format/format.js";
-import { runPath, statePath } from "../../protocol/http/paths.js";
-import type { StateOut } from "../../protocol/http/responses.js";
-import type { RunOut } from "../../protocol/http/runs.js";
-import { pace, useLive, type Get } from "../data/live.js";
-import { route, runsUrl, runUrl, stateUrl } from "../data/route.js";
-import { useRun } from "../data/run.js";
-import { StateLink } from "../parts/names.js";
-import { Head, Link, Progress } from "../parts/page.js";
-import { RunStatus } from "../parts/status.js";
-import { Lasted, Moment } from "../parts/time.js";
-import { RunButtons } from "./actions.js";
-import { addressOf } from "./address.js";
-import { Situation } from "./situation.js";
-import { Timeline } from "./timeline.js";
+import { isRunData } from "../../runs/format/format.ts";
+import { runPath, statePath } from "../../protocol/http/paths.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import type { RunOut } from "../../protocol/http/runs.ts";
+import { pace, useLive, type Get } from "../data/live.ts";
+import { route, runsUrl, runUrl, stateUrl } from "../data/route.ts";
+import { useRun } from "../data/run.ts";
+import { StateLink } from "../parts/names.tsx";
+import { Head, Link, Progress } from "../parts/page.tsx";
+import { RunStatus } from "../parts/status.tsx";
+import { Lasted, Moment } from "../parts/time.tsx";
+import { RunButtons } from "./actions.tsx";
+import { addressOf } from "./address.ts";
+import { Situation } from "./situation.tsx";
+import { Timeline } from "./timeline.tsx";
 
 const parentsMax = 5;
 

@@ -1,13 +1,13 @@
 /** The dry run of a repair, as the outlook of a change. */
-import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../runs/views/repair-text.js";
-import { setAsideSentence, unlistedSentence } from "../../runs/views/repair-text.js";
-import { hasUnlisted } from "../../runs/views/totals.js";
-import { isSlctError } from "../../sdk/values/errors.js";
-import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/http/runs.js";
-import type { Change, Outlook } from "../data/change.js";
-import { forceLabel, inOwnWords } from "../data/wording.js";
-import { Table, type Columns } from "../parts/table.js";
-import { nameOf } from "./words.js";
+import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../runs/views/repair-text.ts";
+import { setAsideSentence, unlistedSentence } from "../../runs/views/repair-text.ts";
+import { hasUnlisted } from "../../runs/views/totals.ts";
+import { isSlctError } from "../../sdk/values/errors.ts";
+import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/http/runs.ts";
+import type { Change, Outlook } from "../data/change.ts";
+import { forceLabel, inOwnWords } from "../data/wording.ts";
+import { Table, type Columns } from "../parts/table.tsx";
+import { nameOf } from "./words.ts";
 
 const changed = "The dry run is now different. Read it, and confirm again.";
 

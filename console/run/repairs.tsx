@@ -1,19 +1,19 @@
 /** The repairs of a run. Each shows its dry run first. */
-import { runPath } from "../../protocol/http/paths.js";
-import type { BriefOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/http/runs.js";
-import type { RepairAdvice } from "../../runs/views/advice.js";
-import { resetSentence, settledSentence } from "../../runs/views/change-text.js";
-import { randomHex } from "../../sdk/client/http/request.js";
-import type { Sending } from "../data/change.js";
-import { valueOf } from "../data/json.js";
-import { runUrl } from "../data/route.js";
-import { withProblem } from "../data/run.js";
-import { mayWrite, post } from "../data/session.js";
-import type { Action } from "../parts/buttons.js";
-import { askToChange, type Question } from "../parts/change.js";
-import { Button } from "../parts/page.js";
-import { planned } from "./plan.js";
-import { nameOf } from "./words.js";
+import { runPath } from "../../protocol/http/paths.ts";
+import type { BriefOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/http/runs.ts";
+import type { RepairAdvice } from "../../runs/views/advice.ts";
+import { resetSentence, settledSentence } from "../../runs/views/change-text.ts";
+import { randomHex } from "../../sdk/client/http/request.ts";
+import type { Sending } from "../data/change.ts";
+import { valueOf } from "../data/json.ts";
+import { runUrl } from "../data/route.ts";
+import { withProblem } from "../data/run.ts";
+import { mayWrite, post } from "../data/session.ts";
+import type { Action } from "../parts/buttons.tsx";
+import { askToChange, type Question } from "../parts/change.tsx";
+import { Button } from "../parts/page.tsx";
+import { planned } from "./plan.tsx";
+import { nameOf } from "./words.ts";
 
 /** The nodes cannot read the journal behind a codec. */
 export const mayRetry = ({ ID, Status, Problem, Codec }: RunSummaryOut) =>

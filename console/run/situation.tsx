@@ -1,16 +1,16 @@
 /** The top of a run's page: what the run does now or why it has stopped, what helps, and with whom it waits. */
-import { explain } from "../../runs/views/explanation.js";
-import { channelPath, statePath } from "../../protocol/http/paths.js";
-import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/http/inspection.js";
-import { ownerOf } from "../../protocol/names.js";
-import type { LimitWaitOut, RunOut } from "../../protocol/http/runs.js";
-import { pace, useLive } from "../data/live.js";
-import { channelUrl } from "../data/route.js";
-import { chainOf, Diagram } from "../parts/diagram.js";
-import { Channel, Party, StateLink, WaitLine } from "../parts/names.js";
-import { Link, Section } from "../parts/page.js";
-import { Age, number } from "../parts/time.js";
-import { Explained, useSurroundings, waitLine } from "./explanation.js";
+import { explain } from "../../runs/views/explanation.ts";
+import { channelPath, statePath } from "../../protocol/http/paths.ts";
+import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/http/inspection.ts";
+import { ownerOf } from "../../protocol/names.ts";
+import type { LimitWaitOut, RunOut } from "../../protocol/http/runs.ts";
+import { pace, useLive } from "../data/live.ts";
+import { channelUrl } from "../data/route.ts";
+import { chainOf, Diagram } from "../parts/diagram.tsx";
+import { Channel, Party, StateLink, WaitLine } from "../parts/names.tsx";
+import { Link, Section } from "../parts/page.tsx";
+import { Age, number } from "../parts/time.tsx";
+import { Explained, useSurroundings, waitLine } from "./explanation.tsx";
 
 const waitsMax = 4;
 const waitersMax = 8;

@@ -1,19 +1,19 @@
 /** The timeline of a run: one page as a waterfall, next to it the chosen record, and below it the values of the run. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { tokensOf, tokensText } from "../../runs/views/timeline-tokens.js";
-import type { RecordOut, RunOut, TimelineOut } from "../../protocol/http/runs.js";
-import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../runs/views/time-spent.js";
-import type { SlctError } from "../../sdk/client.js";
-import { stepUrl } from "../data/route.js";
-import { endOf, pageWith, type Followed, type TimelinePosition } from "../data/run.js";
-import { Values } from "../parts/code.js";
-import { Button, Link, Section } from "../parts/page.js";
-import { Table, type Columns } from "../parts/table.js";
-import { now, number, timeSpan } from "../parts/time.js";
-import { rowsOf, type Part, type Row } from "../timeline/rows.js";
-import { choose, fold, go, type Address } from "./address.js";
-import { Detail } from "./detail.js";
-import { Waterfall } from "./waterfall.js";
+import { tokensOf, tokensText } from "../../runs/views/timeline-tokens.ts";
+import type { RecordOut, RunOut, TimelineOut } from "../../protocol/http/runs.ts";
+import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../runs/views/time-spent.ts";
+import type { SlctError } from "../../sdk/client.ts";
+import { stepUrl } from "../data/route.ts";
+import { endOf, pageWith, type Followed, type TimelinePosition } from "../data/run.ts";
+import { Values } from "../parts/code.tsx";
+import { Button, Link, Section } from "../parts/page.tsx";
+import { Table, type Columns } from "../parts/table.tsx";
+import { now, number, timeSpan } from "../parts/time.tsx";
+import { rowsOf, type Part, type Row } from "../timeline/rows.ts";
+import { choose, fold, go, type Address } from "./address.ts";
+import { Detail } from "./detail.tsx";
+import { Waterfall } from "./waterfall.tsx";
 
 type RecordRow = Extract<Row, { is: "record" }>;
 

@@ -1,17 +1,17 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
-import { itemsText } from "../../runs/format/maps.js";
-import { kindText } from "../../runs/format/repairs/repair.js";
+import { itemsText } from "../../runs/format/maps.ts";
+import { kindText } from "../../runs/format/repairs/repair.ts";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { tokensText } from "../../runs/views/timeline-tokens.js";
-import { placeText } from "../../runs/views/waiting.js";
-import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "../../runs/views/time-spent.js";
-import type { Row } from "../timeline/rows.js";
-import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
-import { Icon } from "../parts/icon.js";
-import { problemLabels } from "../parts/problems.js";
-import { timeSpan } from "../parts/time.js";
-import { nameOf } from "./words.js";
+import { tokensText } from "../../runs/views/timeline-tokens.ts";
+import { placeText } from "../../runs/views/waiting.ts";
+import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "../../runs/views/time-spent.ts";
+import type { Row } from "../timeline/rows.ts";
+import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.ts";
+import { Icon } from "../parts/icon.tsx";
+import { problemLabels } from "../parts/problems.ts";
+import { timeSpan } from "../parts/time.tsx";
+import { nameOf } from "./words.ts";
 
 type RecordRow = Extract<Row, { is: "record" }>;
 type Props = {

@@ -1,6 +1,6 @@
 /** Orders the records of a run as the rows of a waterfall: branches, iterations and unfolded children are indented. Pure. */
-import type { RecordOut } from "../../protocol/http/runs.js";
-import { childOf, extentOf, openQueueOf, piecesOf, type Piece, type RunRecords } from "../../runs/views/time-spent.js";
+import type { RecordOut } from "../../protocol/http/runs.ts";
+import { childOf, extentOf, openQueueOf, piecesOf, type Piece, type RunRecords } from "../../runs/views/time-spent.ts";
 
 /** The part of a timeline that the page has read. */
 export interface Part extends RunRecords {

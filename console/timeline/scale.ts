@@ -4,7 +4,7 @@
  * It is linear, except that it shortens each long time without work. So a wait of days leaves room for steps of
  * milliseconds. Places and widths are parts of the whole width, from 0 to 1.
  */
-import { lengthOf, type Slice } from "../../runs/views/time-spent.js";
+import { lengthOf, type Slice } from "../../runs/views/time-spent.ts";
 
 export interface Stretch {
   readonly from: number;

@@ -1,22 +1,22 @@
 /** One channel: senders, places and receivers, and what has passed through it. */
-import { ownerOf } from "../../protocol/names.js";
-import { channelPath, pageMax } from "../../protocol/http/paths.js";
-import type { ChannelOut } from "../../protocol/http/responses.js";
-import { changesByHand, type ChannelChange } from "../../runs/format/internal.js";
-import { isSlctError } from "../../sdk/client.js";
-import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/http/inspection.js";
-import { pace, useLive, type Get } from "../data/live.js";
-import { route, searchUrl, urlWith } from "../data/route.js";
-import { mayWrite } from "../data/session.js";
-import { useFinding } from "../data/summary.js";
-import { askToClose, askToReceive, askToSend } from "../parts/actions.js";
-import { Bars } from "../parts/bars.js";
-import { question } from "../parts/dialog.js";
-import { Nobody, Party, StateLink } from "../parts/names.js";
-import { Button, Head, Link, Progress, Section } from "../parts/page.js";
-import { Table, type Columns } from "../parts/table.js";
-import { Age, duration, hourMs, minuteMs, moment, number } from "../parts/time.js";
-import { describe } from "./channels.js";
+import { ownerOf } from "../../protocol/names.ts";
+import { channelPath, pageMax } from "../../protocol/http/paths.ts";
+import type { ChannelOut } from "../../protocol/http/responses.ts";
+import { changesByHand, type ChannelChange } from "../../runs/format/internal.ts";
+import { isSlctError } from "../../sdk/client.ts";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/http/inspection.ts";
+import { pace, useLive, type Get } from "../data/live.ts";
+import { route, searchUrl, urlWith } from "../data/route.ts";
+import { mayWrite } from "../data/session.ts";
+import { useFinding } from "../data/summary.ts";
+import { askToClose, askToReceive, askToSend } from "../parts/actions.tsx";
+import { Bars } from "../parts/bars.tsx";
+import { question } from "../parts/dialog.tsx";
+import { Nobody, Party, StateLink } from "../parts/names.tsx";
+import { Button, Head, Link, Progress, Section } from "../parts/page.tsx";
+import { Table, type Columns } from "../parts/table.tsx";
+import { Age, duration, hourMs, minuteMs, moment, number } from "../parts/time.tsx";
+import { describe } from "./channels.tsx";
 
 const shownMax = 12;
 

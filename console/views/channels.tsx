@@ -1,15 +1,15 @@
 /** All channels that have places, values or a queue, or are closed. */
-import type { ChannelOut } from "../../protocol/http/responses.js";
-import { startAt } from "../data/live.js";
-import { route } from "../data/route.js";
-import { rights } from "../data/session.js";
-import { useSummary } from "../data/summary.js";
-import { askToMake } from "../parts/actions.js";
-import { Flag } from "../parts/status.js";
-import { Channel, WaitLine } from "../parts/names.js";
-import { Button, Head } from "../parts/page.js";
-import { Filter, List, noMatch, type Columns } from "../parts/table.js";
-import { Age, count, number } from "../parts/time.js";
+import type { ChannelOut } from "../../protocol/http/responses.ts";
+import { startAt } from "../data/live.ts";
+import { route } from "../data/route.ts";
+import { rights } from "../data/session.ts";
+import { useSummary } from "../data/summary.ts";
+import { askToMake } from "../parts/actions.tsx";
+import { Flag } from "../parts/status.tsx";
+import { Channel, WaitLine } from "../parts/names.tsx";
+import { Button, Head } from "../parts/page.tsx";
+import { Filter, List, noMatch, type Columns } from "../parts/table.tsx";
+import { Age, count, number } from "../parts/time.tsx";
 
 const stuckMax = 12;
 

@@ -1,10 +1,10 @@
 /** What comes before the overview: the sign-in, and a cluster without states. */
 import { useEffect, useState } from "preact/hooks";
-import type { SignInOut } from "../../protocol/http/sign-in.js";
-import { person, signIn, signInProblem, token } from "../data/session.js";
-import { goToIssuer } from "../data/sign-in.js";
-import { Command } from "../parts/code.js";
-import { Head } from "../parts/page.js";
+import type { SignInOut } from "../../protocol/http/sign-in.ts";
+import { person, signIn, signInProblem, token } from "../data/session.ts";
+import { goToIssuer } from "../data/sign-in.ts";
+import { Command } from "../parts/code.tsx";
+import { Head } from "../parts/page.tsx";
 
 /** @param refusal what the node or the issuer has said to the last request */
 export function SignIn({ refusal }: { refusal: Error }) {

@@ -1,14 +1,14 @@
 /** The wait-for graph. It draws each finding, and folds all other waits into groups of similar names. */
-import type { FindingOut, GroupOut } from "../../protocol/http/inspection.js";
-import { pace, readList, useLive } from "../data/live.js";
-import { searchUrl } from "../data/route.js";
-import { isAboutWait, useSummary } from "../data/summary.js";
-import { BoxLink, chainOf, channelBox, Diagram, stateBox, type Box } from "../parts/diagram.js";
-import { Channel, Party, partyText, StateLink } from "../parts/names.js";
-import { Head, Progress, Section } from "../parts/page.js";
-import { brief, Coverage } from "../parts/status.js";
-import { Table, type Columns } from "../parts/table.js";
-import { Age, count, duration, number } from "../parts/time.js";
+import type { FindingOut, GroupOut } from "../../protocol/http/inspection.ts";
+import { pace, readList, useLive } from "../data/live.ts";
+import { searchUrl } from "../data/route.ts";
+import { isAboutWait, useSummary } from "../data/summary.ts";
+import { BoxLink, chainOf, channelBox, Diagram, stateBox, type Box } from "../parts/diagram.tsx";
+import { Channel, Party, partyText, StateLink } from "../parts/names.tsx";
+import { Head, Progress, Section } from "../parts/page.tsx";
+import { brief, Coverage } from "../parts/status.tsx";
+import { Table, type Columns } from "../parts/table.tsx";
+import { Age, count, duration, number } from "../parts/time.tsx";
 
 const drawnMax = 12;
 const namesMax = 3;

@@ -1,13 +1,13 @@
 /** The history of a state: its last changes. */
-import { statePath } from "../../protocol/http/paths.js";
-import type { StateOut } from "../../protocol/http/responses.js";
-import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/http/inspection.js";
-import { pace, useLive } from "../data/live.js";
-import { route, setQuery } from "../data/route.js";
-import { Icon, type Glyph } from "../parts/icon.js";
-import { Channel, Party } from "../parts/names.js";
-import { Button, Progress, Section } from "../parts/page.js";
-import { count, inFull, moment, number } from "../parts/time.js";
+import { statePath } from "../../protocol/http/paths.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/http/inspection.ts";
+import { pace, useLive } from "../data/live.ts";
+import { route, setQuery } from "../data/route.ts";
+import { Icon, type Glyph } from "../parts/icon.tsx";
+import { Channel, Party } from "../parts/names.tsx";
+import { Button, Progress, Section } from "../parts/page.tsx";
+import { count, inFull, moment, number } from "../parts/time.tsx";
 
 const changesAtFirst = 10;
 const changesMax = 100;

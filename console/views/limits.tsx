@@ -1,18 +1,18 @@
 /** The limits of workflows, steps, activities and takes, and who waits at each. */
-import { rulePrefix } from "../../protocol/frozen/limits.js";
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import type { KeyUseOut, UseOut } from "../../protocol/http/inspection.js";
-import type { LimitsOut } from "../../protocol/limits.js";
-import { statePath } from "../../protocol/http/paths.js";
-import { boundOutText, limitNameOf, limitRows, limitTexts, type LimitRow } from "../../runs/views/limits.js";
-import { pace, useLive, type Get } from "../data/live.js";
-import { moreText, readSpaces } from "../data/namespaces.js";
-import { limitUrl, route } from "../data/route.js";
-import { LimitButtons } from "../parts/limit-actions.js";
-import { Party } from "../parts/names.js";
-import { Facts, Head, Link, Progress, Section } from "../parts/page.js";
-import { Table, type Columns } from "../parts/table.js";
-import { count, Countdown, number } from "../parts/time.js";
+import { rulePrefix } from "../../protocol/frozen/limits.ts";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import type { KeyUseOut, UseOut } from "../../protocol/http/inspection.ts";
+import type { LimitsOut } from "../../protocol/limits.ts";
+import { statePath } from "../../protocol/http/paths.ts";
+import { boundOutText, limitNameOf, limitRows, limitTexts, type LimitRow } from "../../runs/views/limits.ts";
+import { pace, useLive, type Get } from "../data/live.ts";
+import { moreText, readSpaces } from "../data/namespaces.ts";
+import { limitUrl, route } from "../data/route.ts";
+import { LimitButtons } from "../parts/limit-actions.tsx";
+import { Party } from "../parts/names.tsx";
+import { Facts, Head, Link, Progress, Section } from "../parts/page.tsx";
+import { Table, type Columns } from "../parts/table.tsx";
+import { count, Countdown, number } from "../parts/time.tsx";
 
 const waitersMax = 100;
 

@@ -1,14 +1,14 @@
 /** Runs one select on the cluster, and shows it as code and as a request. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { Json, ResultOut } from "../../protocol/http/responses.js";
-import { ignoring } from "../../sdk/values/errors.js";
-import { Attempt, type Sending } from "../data/change.js";
-import { readJson, valueOf } from "../data/json.js";
-import { route, setQuery } from "../data/route.js";
-import { Command, SelectCode, type Case } from "../parts/code.js";
-import { question } from "../parts/dialog.js";
-import { Button, Head, Section, Switch } from "../parts/page.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { Json, ResultOut } from "../../protocol/http/responses.ts";
+import { ignoring } from "../../sdk/values/errors.ts";
+import { Attempt, type Sending } from "../data/change.ts";
+import { readJson, valueOf } from "../data/json.ts";
+import { route, setQuery } from "../data/route.ts";
+import { Command, SelectCode, type Case } from "../parts/code.tsx";
+import { question } from "../parts/dialog.tsx";
+import { Button, Head, Section, Switch } from "../parts/page.tsx";
 
 const example = 'recv greetings\nsend offers {"order": 1042}\nafter 5s';
 const choices = { random: "any", order: "the first" };

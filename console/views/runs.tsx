@@ -1,21 +1,21 @@
 /** The list of runs, with counts, filters that are kept in the address, and actions on marked rows. */
 import { useMemo } from "preact/hooks";
-import type { FoundRunOut } from "../../protocol/http/queries.js";
-import { runStatuses, statusFilters, type RunStatusFilter, type RunSummaryOut } from "../../protocol/http/runs.js";
-import { isEnd } from "../../runs/views/summary.js";
-import { excerpt } from "../data/json.js";
-import { pace, startAt, useLive } from "../data/live.js";
-import { route, runsUrl, runUrl, setQuery, urlWith } from "../data/route.js";
-import { columnsIn, countRuns, searchOf } from "../data/runs.js";
-import { rights } from "../data/session.js";
-import { isIndexed, runFilters, useFinding, useSummary, type Counts } from "../data/summary.js";
-import { useMarks } from "../parts/buttons.js";
-import { StateLink } from "../parts/names.js";
-import { Button, Head, Link } from "../parts/page.js";
-import { brief, RunStatus, Strip } from "../parts/status.js";
-import { Filter, List, noMatch, type Columns } from "../parts/table.js";
-import { count, Lasted, Moment } from "../parts/time.js";
-import { askToStart, markedActions } from "../run/actions.js";
+import type { FoundRunOut } from "../../protocol/http/queries.ts";
+import { runStatuses, statusFilters, type RunStatusFilter, type RunSummaryOut } from "../../protocol/http/runs.ts";
+import { isEnd } from "../../runs/views/summary.ts";
+import { excerpt } from "../data/json.ts";
+import { pace, startAt, useLive } from "../data/live.ts";
+import { route, runsUrl, runUrl, setQuery, urlWith } from "../data/route.ts";
+import { columnsIn, countRuns, searchOf } from "../data/runs.ts";
+import { rights } from "../data/session.ts";
+import { isIndexed, runFilters, useFinding, useSummary, type Counts } from "../data/summary.ts";
+import { useMarks } from "../parts/buttons.tsx";
+import { StateLink } from "../parts/names.tsx";
+import { Button, Head, Link } from "../parts/page.tsx";
+import { brief, RunStatus, Strip } from "../parts/status.tsx";
+import { Filter, List, noMatch, type Columns } from "../parts/table.tsx";
+import { count, Lasted, Moment } from "../parts/time.tsx";
+import { askToStart, markedActions } from "../run/actions.tsx";
 
 const periods = {
   "": "Any time",

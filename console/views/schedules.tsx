@@ -1,23 +1,23 @@
 /** The schedules of all namespaces, and what waits because of each. */
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import { prefixOf, scheduleName } from "../../protocol/names.js";
-import { pageMax, runPath, statePath } from "../../protocol/http/paths.js";
-import type { StateOut } from "../../protocol/http/responses.js";
-import type { RunOut, RunSummaryOut } from "../../protocol/http/runs.js";
-import { queuedName } from "../../runs/format/internal.js";
-import { isTimeOfKey } from "../../runs/format/schedule-keys.js";
-import { scheduleIn, scheduleTexts } from "../../runs/views/schedules.js";
-import type { ScheduleView } from "../../sdk/schedules.js";
-import { pace, readList, startAt, useLive, type Get } from "../data/live.js";
-import { moreText, readSpaces } from "../data/namespaces.js";
-import { runsUrl, runUrl, scheduleUrl } from "../data/route.js";
-import { mayWrite } from "../data/session.js";
-import { StateLink } from "../parts/names.js";
-import { Button, Facts, Head, Link, Progress, Section } from "../parts/page.js";
-import { changeSchedule } from "../parts/schedule-actions.js";
-import { RunStatus } from "../parts/status.js";
-import { Table, type Columns } from "../parts/table.js";
-import { Age, count, Countdown, moment, now, number } from "../parts/time.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import { prefixOf, scheduleName } from "../../protocol/names.ts";
+import { pageMax, runPath, statePath } from "../../protocol/http/paths.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import type { RunOut, RunSummaryOut } from "../../protocol/http/runs.ts";
+import { queuedName } from "../../runs/format/internal.ts";
+import { isTimeOfKey } from "../../runs/format/schedule-keys.ts";
+import { scheduleIn, scheduleTexts } from "../../runs/views/schedules.ts";
+import type { ScheduleView } from "../../sdk/schedules.ts";
+import { pace, readList, startAt, useLive, type Get } from "../data/live.ts";
+import { moreText, readSpaces } from "../data/namespaces.ts";
+import { runsUrl, runUrl, scheduleUrl } from "../data/route.ts";
+import { mayWrite } from "../data/session.ts";
+import { StateLink } from "../parts/names.tsx";
+import { Button, Facts, Head, Link, Progress, Section } from "../parts/page.tsx";
+import { changeSchedule } from "../parts/schedule-actions.tsx";
+import { RunStatus } from "../parts/status.tsx";
+import { Table, type Columns } from "../parts/table.tsx";
+import { Age, count, Countdown, moment, now, number } from "../parts/time.tsx";
 
 /** `id` is that of its state, and `space` its namespace with the colon. */
 type Schedule = ScheduleView & { readonly id: string; readonly space: string };

@@ -1,22 +1,22 @@
 /** One state as the node stores it: why it waits, its selects, its history and its values. */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { isRunData } from "../../runs/format/format.js";
-import { statePath } from "../../protocol/http/paths.js";
-import type { SelectOut, StateOut } from "../../protocol/http/responses.js";
-import { cancelSelect } from "../../protocol/frozen/names.js";
-import type { WhyOut } from "../../protocol/http/inspection.js";
-import { excerpt } from "../data/json.js";
-import { pace, useLive } from "../data/live.js";
-import { runUrl, searchUrl } from "../data/route.js";
-import { stateActions } from "../parts/actions.js";
-import { Buttons } from "../parts/buttons.js";
-import { SelectCode, Values } from "../parts/code.js";
-import { chainOf, Diagram } from "../parts/diagram.js";
-import { Icon } from "../parts/icon.js";
-import { Facts, Head, Link, Progress, Section } from "../parts/page.js";
-import { count, Countdown, moment, number } from "../parts/time.js";
-import { History } from "./history.js";
-import { Why } from "./why.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { isRunData } from "../../runs/format/format.ts";
+import { statePath } from "../../protocol/http/paths.ts";
+import type { SelectOut, StateOut } from "../../protocol/http/responses.ts";
+import { cancelSelect } from "../../protocol/frozen/names.ts";
+import type { WhyOut } from "../../protocol/http/inspection.ts";
+import { excerpt } from "../data/json.ts";
+import { pace, useLive } from "../data/live.ts";
+import { runUrl, searchUrl } from "../data/route.ts";
+import { stateActions } from "../parts/actions.tsx";
+import { Buttons } from "../parts/buttons.tsx";
+import { SelectCode, Values } from "../parts/code.tsx";
+import { chainOf, Diagram } from "../parts/diagram.tsx";
+import { Icon } from "../parts/icon.tsx";
+import { Facts, Head, Link, Progress, Section } from "../parts/page.tsx";
+import { count, Countdown, moment, number } from "../parts/time.tsx";
+import { History } from "./history.tsx";
+import { Why } from "./why.tsx";
 
 export function StateView({ name }: { name: string }) {
   const live = useLive((get) => get<StateOut>(statePath(name)), pace.quick);

@@ -1,18 +1,18 @@
 /** The list of states, with counts, a filter, and actions on marked rows. */
-import type { StateOut } from "../../protocol/http/responses.js";
-import { cancelChannel } from "../../protocol/frozen/names.js";
-import { excerpt } from "../data/json.js";
-import { pace, startAt, useLive } from "../data/live.js";
-import { route, stateUrl, urlWith } from "../data/route.js";
-import { readCounts, statuses, useFinding } from "../data/summary.js";
-import { stateActions } from "../parts/actions.js";
-import { useMarks } from "../parts/buttons.js";
-import { caseCode } from "../parts/code.js";
-import { StateLink } from "../parts/names.js";
-import { Head } from "../parts/page.js";
-import { brief, Strip } from "../parts/status.js";
-import { Filter, List, noMatch, type Columns } from "../parts/table.js";
-import { Age, Countdown } from "../parts/time.js";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import { cancelChannel } from "../../protocol/frozen/names.ts";
+import { excerpt } from "../data/json.ts";
+import { pace, startAt, useLive } from "../data/live.ts";
+import { route, stateUrl, urlWith } from "../data/route.ts";
+import { readCounts, statuses, useFinding } from "../data/summary.ts";
+import { stateActions } from "../parts/actions.tsx";
+import { useMarks } from "../parts/buttons.tsx";
+import { caseCode } from "../parts/code.tsx";
+import { StateLink } from "../parts/names.tsx";
+import { Head } from "../parts/page.tsx";
+import { brief, Strip } from "../parts/status.tsx";
+import { Filter, List, noMatch, type Columns } from "../parts/table.tsx";
+import { Age, Countdown } from "../parts/time.tsx";
 
 const casesMax = 3;
 const orders = { id: "by name", oldest: "longest wait first", newest: "latest change first" };

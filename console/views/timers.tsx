@@ -1,18 +1,18 @@
 /** What fires next. */
 import { useEffect, useState } from "preact/hooks";
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import type { TimerOut } from "../../protocol/http/inspection.js";
-import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
-import { runPath } from "../../protocol/http/paths.js";
-import type { RunOut } from "../../protocol/http/runs.js";
-import { pace, readList, useLive } from "../data/live.js";
-import { scheduleUrl } from "../data/route.js";
-import { readOnce } from "../data/session.js";
-import { Bars } from "../parts/bars.js";
-import { StateLink } from "../parts/names.js";
-import { Head, Link, Section } from "../parts/page.js";
-import { List, type Columns } from "../parts/table.js";
-import { Countdown, hourMs, moment, number } from "../parts/time.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import type { TimerOut } from "../../protocol/http/inspection.ts";
+import { messageName, prefixOf, scheduleName } from "../../protocol/names.ts";
+import { runPath } from "../../protocol/http/paths.ts";
+import type { RunOut } from "../../protocol/http/runs.ts";
+import { pace, readList, useLive } from "../data/live.ts";
+import { scheduleUrl } from "../data/route.ts";
+import { readOnce } from "../data/session.ts";
+import { Bars } from "../parts/bars.tsx";
+import { StateLink } from "../parts/names.tsx";
+import { Head, Link, Section } from "../parts/page.tsx";
+import { List, type Columns } from "../parts/table.tsx";
+import { Countdown, hourMs, moment, number } from "../parts/time.tsx";
 
 const timers = { path: "/timers", member: "Timers" };
 const chartedMax = 500;

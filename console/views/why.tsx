@@ -1,12 +1,12 @@
 /** The top of a state's page: why the state does not continue, and what helps. */
-import type { StateOut } from "../../protocol/http/responses.js";
-import { explain } from "../../runs/views/explanation.js";
-import { isRunData } from "../../runs/format/format.js";
-import type { WhyOut } from "../../protocol/http/inspection.js";
-import { runOf } from "../../runs/format/run.js";
-import { awaitedText } from "../../runs/views/waiting.js";
-import { useFinding } from "../data/summary.js";
-import { Explained, useSurroundings, waitLine } from "../run/explanation.js";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import { explain } from "../../runs/views/explanation.ts";
+import { isRunData } from "../../runs/format/format.ts";
+import type { WhyOut } from "../../protocol/http/inspection.ts";
+import { runOf } from "../../runs/format/run.ts";
+import { awaitedText } from "../../runs/views/waiting.ts";
+import { useFinding } from "../data/summary.ts";
+import { Explained, useSurroundings, waitLine } from "../run/explanation.tsx";
 
 const waitsMax = 4;
 

@@ -1,14 +1,14 @@
 /** The queues of runs, and the workers that poll them. */
-import { isOfLimit } from "../../protocol/frozen/limits.js";
-import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/http/runs.js";
-import { pace, useLive, type Get } from "../data/live.js";
-import { runsUrl } from "../data/route.js";
-import { scopes } from "../data/session.js";
-import { useFinding } from "../data/summary.js";
-import { Icon } from "../parts/icon.js";
-import { Head, Link, Progress, Section } from "../parts/page.js";
-import { Table, type Columns } from "../parts/table.js";
-import { Age, count, moment, number } from "../parts/time.js";
+import { isOfLimit } from "../../protocol/frozen/limits.ts";
+import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/http/runs.ts";
+import { pace, useLive, type Get } from "../data/live.ts";
+import { runsUrl } from "../data/route.ts";
+import { scopes } from "../data/session.ts";
+import { useFinding } from "../data/summary.ts";
+import { Icon } from "../parts/icon.tsx";
+import { Head, Link, Progress, Section } from "../parts/page.tsx";
+import { Table, type Columns } from "../parts/table.tsx";
+import { Age, count, moment, number } from "../parts/time.tsx";
 
 async function load(get: Get) {
   const readAll = <T,>(path: string) => Promise.all(scopes().map((prefix) => get<T>(path, { prefix })));

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { createClient, worker, type Failure } from "slct/sdk";
-import { billingWorkflows, ledger, shopWorkflows } from "./shop.js";
+import { billingWorkflows, ledger, shopWorkflows } from "./shop.ts";
 
 export const parts = [];
 

@@ -2,7 +2,7 @@
  * An order in the namespace `shop` calls a workflow and signals a run in the namespace `billing`, which is in another cell.
  */
 import { Failure, typed, workflow, type Client } from "slct/sdk";
-import { acrossCells, answering, callCell } from "./calls.js";
+import { acrossCells, answering, callCell } from "./calls.ts";
 
 export const invoice = workflow("invoice", { version: 1 }, async (p, total: number) => {
   if (total <= 0) throw new Failure(`cannot bill ${total} EUR`, { code: "bad_total" });

@@ -6,9 +6,9 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 import { createClient, isSlctError, worker, type Client } from "slct/sdk";
-import { relay } from "./outbox.js";
-import { billing, billingWith, placeOrder, tables } from "./shop.js";
-import { inTransaction } from "./transaction.js";
+import { relay } from "./outbox.ts";
+import { billing, billingWith, placeOrder, tables } from "./shop.ts";
+import { inTransaction } from "./transaction.ts";
 
 export const parts = [];
 

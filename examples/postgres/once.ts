@@ -11,7 +11,7 @@
  */
 import type { Pool, PoolClient } from "pg";
 import type { Json } from "slct/client";
-import { inTransaction } from "./transaction.js";
+import { inTransaction } from "./transaction.ts";
 
 export const stepsTable = `
   CREATE TABLE IF NOT EXISTS slct_steps (

@@ -13,7 +13,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClientBase, Pool } from "pg";
 import { isSlctError, SlctError, type Client, type Shape, type WorkflowRef } from "slct/client";
-import { inTransaction } from "./transaction.js";
+import { inTransaction } from "./transaction.ts";
 
 export const outboxTable = `
   CREATE TABLE IF NOT EXISTS slct_outbox (

@@ -3,8 +3,8 @@
  */
 import type { ClientBase, Pool } from "pg";
 import { workflow } from "slct/sdk";
-import { commitOnce, stepsTable } from "./once.js";
-import { outboxTable, startOnCommit } from "./outbox.js";
+import { commitOnce, stepsTable } from "./once.ts";
+import { outboxTable, startOnCommit } from "./outbox.ts";
 
 export const tables = `
   ${outboxTable};

@@ -2,7 +2,7 @@
  * Version 4 without what `slct run check` has said can go. It does the same for all open runs, so it keeps its version.
  */
 import { workflow } from "slct/sdk";
-import { billing, signals, type Terms } from "./billing.js";
+import { billing, signals, type Terms } from "./billing.ts";
 
 export const subscription = workflow("subscription", { version: 4, migrate: true, signals }, (p, terms: Terms) =>
   p.loop<number, number>(1, async (cycle, p) => {

@@ -2,7 +2,7 @@
  * Takes back version 3. Runs never move to a lower version, and some have `screen` in their journals, so this is version 4.
  */
 import { workflow } from "slct/sdk";
-import { billing, signals, type Terms } from "./billing.js";
+import { billing, signals, type Terms } from "./billing.ts";
 
 export const subscription = workflow("subscription", { version: 4, migrate: true, signals }, (p, terms: Terms) =>
   p.loop<number, number>(1, async (cycle, p) => {

@@ -2,7 +2,7 @@
  * A subscription that runs for years: it charges a customer in each cycle, until the signal `stop`.
  */
 import { workflow } from "slct/sdk";
-import { billing, signals, type Terms } from "./billing.js";
+import { billing, signals, type Terms } from "./billing.ts";
 
 export const subscription = workflow("subscription", { version: 1, signals }, (p, terms: Terms) =>
   p.loop<number, number>(1, async (cycle, p) => {

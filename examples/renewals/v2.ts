@@ -2,7 +2,7 @@
  * Version 2 sends a receipt after each charge.
  */
 import { workflow } from "slct/sdk";
-import { billing, signals, type Terms } from "./billing.js";
+import { billing, signals, type Terms } from "./billing.ts";
 
 export const subscription = workflow("subscription", { version: 2, migrate: true, signals }, (p, terms: Terms) =>
   p.loop<number, number>(1, async (cycle, p) => {

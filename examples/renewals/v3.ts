@@ -2,7 +2,7 @@
  * Version 3 screens each charge for fraud.
  */
 import { workflow } from "slct/sdk";
-import { billing, signals, type Terms } from "./billing.js";
+import { billing, signals, type Terms } from "./billing.ts";
 
 export const subscription = workflow("subscription", { version: 3, migrate: true, signals }, (p, terms: Terms) =>
   p.loop<number, number>(1, async (cycle, p) => {

@@ -4,10 +4,10 @@
  * With `worker` or `web` after the name, it runs only that part. Settings: `PORT`, `MODEL` and `MODEL_KEY`.
  */
 import { createClient, worker } from "slct/sdk";
-import { supportAgent } from "./agent.js";
-import { chooseModel } from "./model.js";
-import { tools } from "./tools.js";
-import { serveChat } from "./web.js";
+import { supportAgent } from "./agent.ts";
+import { chooseModel } from "./model.ts";
+import { tools } from "./tools.ts";
+import { serveChat } from "./web.ts";
 
 export const parts = ["worker", "web"];
 

@@ -2,7 +2,7 @@
  * Chooses the model: the mock, or any endpoint that speaks OpenAI's protocol.
  */
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { mockModel } from "./mock.js";
+import { mockModel } from "./mock.ts";
 
 /** @param setting the base URL, `#` and the name of the model, such as `http://127.0.0.1:11434/v1#llama3.2` */
 export function chooseModel(setting: string | undefined, apiKey = "") {

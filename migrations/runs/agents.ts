@@ -3,9 +3,9 @@
  *
  * Only runs/format/format.ts calls this file. It describes stored data, and does not change when sdk/ai/ does.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/http/responses.js";
-import type { Path, StepNotes, StepSummary } from "../../runs/format/run.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { Path, StepNotes, StepSummary } from "../../runs/format/run.ts";
 
 const modelLabel = "step model";
 const hiddenLabels: ReadonlySet<string> = new Set(

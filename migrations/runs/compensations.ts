@@ -2,8 +2,8 @@
  * Finds the failed compensations of runs that workers of 0.1.0 to 0.3.0 have ended. These workers wrote no mark for a
  * failed compensation, so only the error message of the run tells that one has failed.
  */
-import { errorOf, readAs } from "../../runs/format/format.js";
-import { marks, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import { errorOf, readAs } from "../../runs/format/format.ts";
+import { marks, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.ts";
 
 /** These workers put this text before the error of each failed compensation. */
 const separator = "; undoing it: ";

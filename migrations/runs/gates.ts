@@ -2,7 +2,7 @@
  * What is left in the state of a run that a worker of 0.2.0 or 0.3.0 has queued at the gate of a limit. The engine has
  * turned that wait into a take.
  */
-import { isPassOf, splitId } from "../../protocol/frozen/names.js";
+import { isPassOf, splitId } from "../../protocol/frozen/names.ts";
 
 /** With this select, the run has told its gate its priority. The code must not see it. */
 export const prioritySelect = "priority";

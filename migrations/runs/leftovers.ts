@@ -1,7 +1,7 @@
 /**
  * What clients and workers up to 0.3.0 have left in the state of a run, outside of its data.
  */
-import type { StateOut } from "../../protocol/http/responses.js";
+import type { StateOut } from "../../protocol/http/responses.ts";
 
 /**
  * Below cluster version 3, a retry or a restart took several requests. Its first one set a timer, which gives the ended

@@ -1,12 +1,12 @@
 /**
  * What the scheduler of 0.2.0 has stored. It keeps only its last two runs, and queues a run behind a single other one.
  */
-import type { RunContext } from "../../sdk/workflow/context.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { queuedName } from "../../runs/format/internal.js";
-import { define } from "../../sdk/workflow/definition.js";
-import type { Run } from "../../sdk/library/schedules/overlap.js";
-import { lookAt, lookEvery, mayBeOpen, type Start } from "../../sdk/library/schedules/runs.js";
+import type { RunContext } from "../../sdk/workflow/context.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { queuedName } from "../../runs/format/internal.ts";
+import { define } from "../../sdk/workflow/definition.ts";
+import type { Run } from "../../sdk/library/schedules/overlap.ts";
+import { lookAt, lookEvery, mayBeOpen, type Start } from "../../sdk/library/schedules/runs.ts";
 
 /** Holds back the runs that such a scheduler has queued. */
 export const releasedHolder = define(

@@ -3,7 +3,7 @@
  *
  * Its journal may be stored apart from its data, so these functions read the old fields where an entry is used.
  */
-import type { JournalEntry, LoopFrame, RunningData, VarChange } from "../../runs/format/run.js";
+import type { JournalEntry, LoopFrame, RunningData, VarChange } from "../../runs/format/run.ts";
 
 interface OldEntry {
   /** The entry that has stored changes of the variables while this step ran. */

@@ -1,8 +1,8 @@
 /**
  * Recognizes the tasks that release 0.1.0 has started. Their data lacks the field `task`.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import type { RunningData } from "../../runs/format/run.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { RunningData } from "../../runs/format/run.ts";
 
 interface Known {
   readonly name: string;

@@ -2,10 +2,10 @@
  * Values as the releases up to 0.5.0 have stored them. They had no forms: a date was its text, and the list `dates`
  * next to the value said where.
  */
-import { containsForm, isForm, mapped, plainView, unescaped, type Form } from "../../protocol/forms.js";
-import { isEscaped } from "../../protocol/large-values.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { isEnvelope, type Envelope, type Path, type RunningData } from "../../runs/format/run.js";
+import { containsForm, isForm, mapped, plainView, unescaped, type Form } from "../../protocol/forms.ts";
+import { isEscaped } from "../../protocol/large-values.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { isEnvelope, type Envelope, type Path, type RunningData } from "../../runs/format/run.ts";
 
 /**
  * Replaces the texts that `dates` lists. Anyone can send a message, so that list may be anything. It changes `value`.

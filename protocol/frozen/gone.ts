@@ -1,7 +1,7 @@
 /**
  * What a receive gets in place of the result of a run that is gone. The engine stores it, so it is frozen: see README.md.
  */
-import { splitId } from "./names.js";
+import { splitId } from "./names.ts";
 
 /**
  * The value has the form of a failed run's result. `details` tell it from the result of a run that has itself failed

@@ -2,8 +2,8 @@
  * The names and values of limits that the engine uses to order takes. They are frozen: see README.md. The stored formats
  * are in ../limits.ts.
  */
-import { longFingerprint } from "./fingerprint.js";
-import { partOf, splitId } from "./names.js";
+import { longFingerprint } from "./fingerprint.ts";
+import { partOf, splitId } from "./names.ts";
 
 /** A limit counts the runs that have not ended, or the starts in a period. */
 export type LimitKind = "concurrency" | "rate";

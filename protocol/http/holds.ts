@@ -2,7 +2,7 @@
  * Holds, as the API shows them. The scope of a hold is a prefix of IDs: empty for the cluster, `shop:` for a namespace, and
  * `shop:order/` or `order/` for a workflow.
  */
-import { scopesOf } from "../frozen/names.js";
+import { scopesOf } from "../frozen/names.ts";
 
 /** A workflow, a namespace or the cluster whose runs get no worker. */
 export interface HoldOut {

@@ -3,8 +3,8 @@
  *
  * Their schemas are generated from these types: api/contract.ts.
  */
-import type { BoundOut, LimitTraitOut, Status } from "./responses.js";
-import type { RunProblemOut } from "./runs.js";
+import type { BoundOut, LimitTraitOut, Status } from "./responses.ts";
+import type { RunProblemOut } from "./runs.ts";
 
 /** A state, a plain request, or a state that the token may not read. */
 export interface PartyOut {

@@ -1,8 +1,8 @@
 /**
  * Queries over runs: the responses and the maximum sizes that nodes and clients share. The manual is docs/queries.md.
  */
-import type { Json } from "./responses.js";
-import type { RunSummaryOut } from "./runs.js";
+import type { Json } from "./responses.ts";
+import type { RunSummaryOut } from "./runs.ts";
 
 /** The characters of a query, and of a list of columns. */
 export const queryLengthMax = 2000;

@@ -3,9 +3,9 @@
  *
  * Users of the SDK and readers of /openapi.json see the comments. Times are unix milliseconds.
  */
-import type { HoldOut } from "./holds.js";
-import type { ErrorCode } from "../errors.js";
-import type { CallbackBody } from "./requests.js";
+import type { HoldOut } from "./holds.ts";
+import type { ErrorCode } from "../errors.ts";
+import type { CallbackBody } from "./requests.ts";
 
 /** Any JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };

@@ -4,7 +4,7 @@
  * `null` means the same as a missing field. A body with `@jsonStrict` refuses unknown names, because an
  * ignored name could be meant to narrow the change.
  */
-import type { CallbackBody, LeaseTime } from "./requests.js";
+import type { CallbackBody, LeaseTime } from "./requests.ts";
 
 /** The name or the Op of a step. */
 type Point = string | number | null;

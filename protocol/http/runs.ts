@@ -2,8 +2,8 @@
  * The responses of the routes for runs, tasks and workers, spelled as on the wire. Times are unix milliseconds, and names have
  * their namespace. The schemas of the responses are generated from these types: api/contract.ts.
  */
-import type { Json } from "./responses.js";
-import type { LimitKind } from "../frozen/limits.js";
+import type { Json } from "./responses.ts";
+import type { LimitKind } from "../frozen/limits.ts";
 
 export const runStatuses = [
   "pending",

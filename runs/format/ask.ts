@@ -4,9 +4,9 @@
  * The channel of a request has no buffer, so a request that the run has not taken in time never has an effect. The run
  * replies by closing a channel that the request names.
  */
-import { replyChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
-import type { CaseBody } from "../../protocol/http/requests.js";
-import type { StoredSignal, Stored, WrittenError } from "./run.js";
+import { replyChannel, ownerOf, requestNameIn } from "../../protocol/names.ts";
+import type { CaseBody } from "../../protocol/http/requests.ts";
+import type { StoredSignal, Stored, WrittenError } from "./run.ts";
 
 /** How long a caller waits by default. */
 export const askWaitMs = 10_000;

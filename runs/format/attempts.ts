@@ -2,12 +2,12 @@
  * The rules for the attempts of a step. An SDK worker and a node that serves a task over HTTP can take turns at the
  * same step. So both use this file for its idempotency key, its backoff, and what follows the end of an attempt.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { keyName, type Work } from "./repairs/key-owners.js";
-import { inRound, keySeed, Random } from "./random.js";
-import type { JournalEntry, RunningData, StepRetry, Try, WrittenError } from "./run.js";
-import { shortError } from "./values/shorten.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { keyName, type Work } from "./repairs/key-owners.ts";
+import { inRound, keySeed, Random } from "./random.ts";
+import type { JournalEntry, RunningData, StepRetry, Try, WrittenError } from "./run.ts";
+import { shortError } from "./values/shorten.ts";
 
 /** How often a step is tried, and with which pauses. */
 export interface Backoff {

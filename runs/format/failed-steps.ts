@@ -4,8 +4,8 @@
  * Each commit repeats these steps, and a run can have 20,000 of them when a provider is down or a worker has died. So
  * only the first ones keep their errors, and the others are stored in groups.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { RetryGroup, RunningData, StepRetry } from "./run.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { RetryGroup, RunningData, StepRetry } from "./run.ts";
 
 type Packed = Pick<RunningData, "retries" | "moreRetries">;
 

@@ -1,8 +1,8 @@
 /** The runs, states and channels that the SDK keeps for its own use: which filters reach them, and which changes they refuse. */
-import { isOfLimit, limitType } from "../../protocol/frozen/limits.js";
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import { isInboxOf, isPrivateTo, isPromiseOf, ownerOf, requestNameIn } from "../../protocol/names.js";
-import { messageName, prefixOf, scheduleName, typeOf } from "../../protocol/names.js";
+import { isOfLimit, limitType } from "../../protocol/frozen/limits.ts";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import { isInboxOf, isPrivateTo, isPromiseOf, ownerOf, requestNameIn } from "../../protocol/names.ts";
+import { messageName, prefixOf, scheduleName, typeOf } from "../../protocol/names.ts";
 
 export type Change =
   "cancel" | "terminate" | "retry" | "reset" | "settle" | "tell" | "fork" | "restart" | "pause" | "delete";

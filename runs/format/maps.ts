@@ -4,9 +4,9 @@
  * Item 7 of the map `5` is the branch `5.7`. The data of a run has the counts, so a reader gets them without reading
  * the entries of the items.
  */
-import { errorOf } from "./format.js";
-import type { MapNote, PastEntry, RunNotes } from "./run.js";
-import type { ItemsOut } from "../../protocol/http/runs.js";
+import { errorOf } from "./format.ts";
+import type { MapNote, PastEntry, RunNotes } from "./run.ts";
+import type { ItemsOut } from "../../protocol/http/runs.ts";
 
 /** Whether the operation is inside one of these maps. */
 export function isInMap(maps: RunNotes["maps"], op: string): boolean {

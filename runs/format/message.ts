@@ -2,18 +2,18 @@
  * The first turn of a message to an object. Its sender does this turn, so that the entry that stores the message also sends
  * it, and messages keep their order.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { present } from "../../protocol/frozen/present.js";
-import { splitId } from "../../protocol/frozen/names.js";
-import { inlineBytesMax, isHidden } from "../../protocol/large-values.js";
-import { inboxChannel, isMessage, objectOf, promiseChannel, scheduleName, typeOf } from "../../protocol/names.js";
-import type { CallbackBody, SpawnBody } from "../../protocol/http/requests.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { readAs, writeRun } from "./format.js";
-import { labelOf } from "./operation.js";
-import { keySeed, secret } from "./random.js";
-import { startSelect, type RunningData, type StoredData } from "./run.js";
-import { firstData, firstState, type NewRun } from "./start.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { splitId } from "../../protocol/frozen/names.ts";
+import { inlineBytesMax, isHidden } from "../../protocol/large-values.ts";
+import { inboxChannel, isMessage, objectOf, promiseChannel, scheduleName, typeOf } from "../../protocol/names.ts";
+import type { CallbackBody, SpawnBody } from "../../protocol/http/requests.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { readAs, writeRun } from "./format.ts";
+import { labelOf } from "./operation.ts";
+import { keySeed, secret } from "./random.ts";
+import { startSelect, type RunningData, type StoredData } from "./run.ts";
+import { firstData, firstState, type NewRun } from "./start.ts";
 
 /** The input of the run of a message. */
 export interface Message {

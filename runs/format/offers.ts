@@ -1,8 +1,8 @@
 /**
  * An offer is a select of a run that sends or receives at a shared channel.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { isSharedChannel } from "../../protocol/frozen/names.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { isSharedChannel } from "../../protocol/frozen/names.ts";
 
 interface Shape {
   readonly Op: unknown;

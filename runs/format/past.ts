@@ -2,12 +2,12 @@
  * Keeps a few records for the timeline that the journal of a run has dropped or never had. Every commit repeats them,
  * so they must stay small.
  */
-import { present } from "../../protocol/frozen/present.js";
-import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.js";
-import { isFolded } from "./maps.js";
-import { stepNameIn } from "./operation.js";
-import type { Past, PastEntry, RunNotes } from "./run.js";
-import { shortError } from "./values/shorten.js";
+import { present } from "../../protocol/frozen/present.ts";
+import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.ts";
+import { isFolded } from "./maps.ts";
+import { stepNameIn } from "./operation.ts";
+import type { Past, PastEntry, RunNotes } from "./run.ts";
+import { shortError } from "./values/shorten.ts";
 
 const entriesMax = 20;
 /** The entries may have this many characters of JSON together. */

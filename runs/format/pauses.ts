@@ -1,11 +1,11 @@
 /**
  * The reasons with which a run is paused. Workers write them, and nodes and clients of other releases read them.
  */
-import type { StateOut } from "../../protocol/http/responses.js";
-import { attemptsMade } from "./attempts.js";
-import { isDoneData } from "./format.js";
-import type { StepRetry } from "./run.js";
-import { shortened } from "./values/shorten.js";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import { attemptsMade } from "./attempts.ts";
+import { isDoneData } from "./format.ts";
+import type { StepRetry } from "./run.ts";
+import { shortened } from "./values/shorten.ts";
 
 /** A run has this reason for the moment in which it is terminated. */
 export const terminatingReason = "it is being terminated";

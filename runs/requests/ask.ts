@@ -1,20 +1,20 @@
 /** Asks a run, and waits for its reply. runs/format/ask.ts has the format. */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../protocol/http/responses.js";
-import { replyIn, endedText, notTakenText, takenText, type AskReply, type Question } from "../format/ask.js";
-import { explainBriefly } from "../views/explanation.js";
-import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { replyChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "../../protocol/names.js";
-import { isHidden } from "../../protocol/large-values.js";
-import type { CaseBody } from "../../protocol/http/requests.js";
-import { isEnvelope, startSelect, wakeSelect } from "../format/run.js";
-import { wouldMove } from "../../protocol/serves.js";
-import type { RunView } from "../views/summary.js";
-import { writeChange } from "./change.js";
-import type { StateApi } from "./service.js";
-import { apart, checkReadable, decode, encodeShared, endedForSender, loadRun, ignoring } from "./states.js";
-import { stamped, type Message } from "./tell.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../protocol/http/responses.ts";
+import { replyIn, endedText, notTakenText, takenText, type AskReply, type Question } from "../format/ask.ts";
+import { explainBriefly } from "../views/explanation.ts";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.ts";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import { replyChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "../../protocol/names.ts";
+import { isHidden } from "../../protocol/large-values.ts";
+import type { CaseBody } from "../../protocol/http/requests.ts";
+import { isEnvelope, startSelect, wakeSelect } from "../format/run.ts";
+import { wouldMove } from "../../protocol/serves.ts";
+import type { RunView } from "../views/summary.ts";
+import { writeChange } from "./change.ts";
+import type { StateApi } from "./service.ts";
+import { apart, checkReadable, decode, encodeShared, endedForSender, loadRun, ignoring } from "./states.ts";
+import { stamped, type Message } from "./tell.ts";
 
 export interface Asking extends Pick<Message, "storedSignal" | "by" | "requestId"> {
   readonly name: string;

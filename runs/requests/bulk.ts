@@ -1,19 +1,19 @@
 /**
  * Cancels, terminates, retries, resumes or signals one page of the runs that pass a filter.
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/http/runs.js";
-import { defaultStatus, isEnd, type RunView } from "../views/summary.js";
-import { hasUnlisted, summed } from "../views/totals.js";
-import { isRepeated, requestIdFor } from "./change.js";
-import { cancel, terminate } from "./end.js";
-import { findRuns } from "./reads/list.js";
-import { isPlanned, planChanged } from "./repairs/plans.js";
-import { repair } from "./repairs/repairs.js";
-import type { RunSearch, StateApi } from "./service.js";
-import { apart, checkChange, withRun } from "./states.js";
-import { tell, type Message } from "./tell.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/http/runs.ts";
+import { defaultStatus, isEnd, type RunView } from "../views/summary.ts";
+import { hasUnlisted, summed } from "../views/totals.ts";
+import { isRepeated, requestIdFor } from "./change.ts";
+import { cancel, terminate } from "./end.ts";
+import { findRuns } from "./reads/list.ts";
+import { isPlanned, planChanged } from "./repairs/plans.ts";
+import { repair } from "./repairs/repairs.ts";
+import type { RunSearch, StateApi } from "./service.ts";
+import { apart, checkChange, withRun } from "./states.ts";
+import { tell, type Message } from "./tell.ts";
 
 export interface Selection {
   readonly Type?: string | undefined;

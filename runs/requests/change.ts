@@ -4,11 +4,11 @@
  *
  * The engine looks for that ID before any condition. So a repetition gets its first response, and changes nothing.
  */
-import type { PutAnswerOut, StateOut } from "../../protocol/http/responses.js";
-import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
-import type { PatchBody } from "../../protocol/http/requests.js";
-import type { Conditions, StateApi } from "./service.js";
-import { ignoring } from "./states.js";
+import type { PutAnswerOut, StateOut } from "../../protocol/http/responses.ts";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.ts";
+import type { PatchBody } from "../../protocol/http/requests.ts";
+import type { Conditions, StateApi } from "./service.ts";
+import { ignoring } from "./states.ts";
 
 /**
  * A Request-Id counts separately for each route. But all routes for runs end in the same routes for states, so the name

@@ -1,16 +1,16 @@
 /** Ends a run in one log entry. A cancellation asks the code to stop. A termination needs no code and no worker. */
-import type { Json, PutAnswerOut } from "../../protocol/http/responses.js";
-import { cancelChannel, endChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
-import { terminatingReason } from "../format/pauses.js";
-import type { PatchBody } from "../../protocol/http/requests.js";
-import { callerEndedReason } from "../format/run.js";
-import { isEnd, type RunView } from "../views/summary.js";
-import { droppedOf, signalsIn } from "../views/unread.js";
-import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
-import type { Conditions, StateApi } from "./service.js";
-import { endedError, hasEnded, ignoring, withRun } from "./states.js";
-import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.js";
-import type { BriefOut } from "../../protocol/http/runs.js";
+import type { Json, PutAnswerOut } from "../../protocol/http/responses.ts";
+import { cancelChannel, endChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.ts";
+import { terminatingReason } from "../format/pauses.ts";
+import type { PatchBody } from "../../protocol/http/requests.ts";
+import { callerEndedReason } from "../format/run.ts";
+import { isEnd, type RunView } from "../views/summary.ts";
+import { droppedOf, signalsIn } from "../views/unread.ts";
+import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.ts";
+import type { Conditions, StateApi } from "./service.ts";
+import { endedError, hasEnded, ignoring, withRun } from "./states.ts";
+import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.ts";
+import type { BriefOut } from "../../protocol/http/runs.ts";
 
 interface Asked<Reason> {
   readonly reason?: Reason | undefined;

@@ -1,17 +1,17 @@
 /**
  * What the functions of this folder need from their caller: operations on states and channels, and a few facts.
  */
-import type { HoldOut } from "../../protocol/http/holds.js";
-import type { ErrorCode } from "../../protocol/errors.js";
-import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/http/inspection.js";
-import type { Reference } from "../../protocol/large-values.js";
-import type { FoundRunsOut } from "../../protocol/http/queries.js";
-import type { CaseBody, MakeBody, PatchBody, PutBody, SpawnBody } from "../../protocol/http/requests.js";
-import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/http/responses.js";
-import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/http/responses.js";
-import type { RunProblemOut, RunStatusFilter, WorkersOut } from "../../protocol/http/runs.js";
-import type { Holder } from "../format/run.js";
-import type { JournalIndex } from "../views/timeline.js";
+import type { HoldOut } from "../../protocol/http/holds.ts";
+import type { ErrorCode } from "../../protocol/errors.ts";
+import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/http/inspection.ts";
+import type { Reference } from "../../protocol/large-values.ts";
+import type { FoundRunsOut } from "../../protocol/http/queries.ts";
+import type { CaseBody, MakeBody, PatchBody, PutBody, SpawnBody } from "../../protocol/http/requests.ts";
+import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/http/responses.ts";
+import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/http/responses.ts";
+import type { RunProblemOut, RunStatusFilter, WorkersOut } from "../../protocol/http/runs.ts";
+import type { Holder } from "../format/run.ts";
+import type { JournalIndex } from "../views/timeline.ts";
 
 export interface StateRead {
   /** The node reads its own records, without asking the leader. */

@@ -1,18 +1,18 @@
 /**
  * The requests about states and channels that the functions of this folder make, and the reading of a run from its state.
  */
-import type { JournalOut, Json, StateOut, StatesOut } from "../../protocol/http/responses.js";
-import { encodedMark } from "../../protocol/encoded-values.js";
-import type { ErrorCode } from "../../protocol/errors.js";
-import { isDoneData } from "../format/format.js";
-import { objectionToChange, type Change } from "../format/internal.js";
-import type { PutBody } from "../../protocol/http/requests.js";
-import { isEnvelope, type JournalEntry } from "../format/run.js";
-import type { WorkerOut } from "../../protocol/http/runs.js";
-import { inputKey, valueIn } from "../format/values/spill.js";
-import { isEnd, viewOf, type RunView } from "../views/summary.js";
-import type { StateApi, StateRead } from "./service.js";
-import { pageMax } from "../../protocol/http/paths.js";
+import type { JournalOut, Json, StateOut, StatesOut } from "../../protocol/http/responses.ts";
+import { encodedMark } from "../../protocol/encoded-values.ts";
+import type { ErrorCode } from "../../protocol/errors.ts";
+import { isDoneData } from "../format/format.ts";
+import { objectionToChange, type Change } from "../format/internal.ts";
+import type { PutBody } from "../../protocol/http/requests.ts";
+import { isEnvelope, type JournalEntry } from "../format/run.ts";
+import type { WorkerOut } from "../../protocol/http/runs.ts";
+import { inputKey, valueIn } from "../format/values/spill.ts";
+import { isEnd, viewOf, type RunView } from "../views/summary.ts";
+import type { StateApi, StateRead } from "./service.ts";
+import { pageMax } from "../../protocol/http/paths.ts";
 
 /** How long a change may hold a run. */
 export const holdMs = 10_000;

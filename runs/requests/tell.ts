@@ -1,15 +1,15 @@
 /** Stores a signal for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it. */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { ResultOut, StateOut } from "../../protocol/http/responses.js";
-import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { inboxChannel } from "../../protocol/names.js";
-import type { CaseBody } from "../../protocol/http/requests.js";
-import { unreadSignalsMax, type StoredSignal } from "../format/run.js";
-import { viewOf } from "../views/summary.js";
-import { signalId } from "../format/random.js";
-import type { StateApi } from "./service.js";
-import { encodeShared, endedForSender, noRun, ignoring } from "./states.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { ResultOut, StateOut } from "../../protocol/http/responses.ts";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.ts";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import { inboxChannel } from "../../protocol/names.ts";
+import type { CaseBody } from "../../protocol/http/requests.ts";
+import { unreadSignalsMax, type StoredSignal } from "../format/run.ts";
+import { viewOf } from "../views/summary.ts";
+import { signalId } from "../format/random.ts";
+import type { StateApi } from "./service.ts";
+import { encodeShared, endedForSender, noRun, ignoring } from "./states.ts";
 
 export interface Message {
   readonly inbox: string;

@@ -1,25 +1,25 @@
 /**
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { present } from "../../protocol/frozen/present.js";
-import { hasHadWorker } from "../rules/amend.js";
-import type { CaseOut, Json, StateOut } from "../../protocol/http/responses.js";
-import { endOf, messageIn, replyChannelOf, type End } from "../format/end.js";
-import { markLabel, withMark } from "../../protocol/labels.js";
-import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
-import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { typeOf } from "../../protocol/names.js";
-import { isOwedMark, owedAt } from "../format/repairs/owed.js";
-import { pageMax } from "../../protocol/http/paths.js";
-import type { CloseItem, PatchBody, UnreadItem } from "../../protocol/http/requests.js";
-import { callerEndedReason, type JournalEntry, type LeaseDetails, type Owed } from "../format/run.js";
-import { awaitedStartAt } from "../format/start.js";
-import { unreadValuesOf } from "../rules/unread-values.js";
-import { isEnd, type RunView } from "../views/summary.js";
-import { terminatedRun } from "../views/timeline.js";
-import type { StateApi } from "./service.js";
-import { journalPages, decodeRun, ignoring } from "./states.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { hasHadWorker } from "../rules/amend.ts";
+import type { CaseOut, Json, StateOut } from "../../protocol/http/responses.ts";
+import { endOf, messageIn, replyChannelOf, type End } from "../format/end.ts";
+import { markLabel, withMark } from "../../protocol/labels.ts";
+import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../../protocol/frozen/names.ts";
+import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.ts";
+import { typeOf } from "../../protocol/names.ts";
+import { isOwedMark, owedAt } from "../format/repairs/owed.ts";
+import { pageMax } from "../../protocol/http/paths.ts";
+import type { CloseItem, PatchBody, UnreadItem } from "../../protocol/http/requests.ts";
+import { callerEndedReason, type JournalEntry, type LeaseDetails, type Owed } from "../format/run.ts";
+import { awaitedStartAt } from "../format/start.ts";
+import { unreadValuesOf } from "../rules/unread-values.ts";
+import { isEnd, type RunView } from "../views/summary.ts";
+import { terminatedRun } from "../views/timeline.ts";
+import type { StateApi } from "./service.ts";
+import { journalPages, decodeRun, ignoring } from "./states.ts";
 
 export interface Termination {
   /** The channels that were still open. */

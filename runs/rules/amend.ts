@@ -2,13 +2,13 @@
  * Decides how a repair changes the steps of an open run, while all its waits continue. runs/requests/repairs/repair.ts makes
  * the write.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { SelectOut, StateOut } from "../../protocol/http/responses.js";
-import { packRetries, unpackRetries } from "../format/failed-steps.js";
-import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { labelOf } from "../format/operation.js";
-import type { PatchBody, SelectBody } from "../../protocol/http/requests.js";
-import { retrySelect, type Begun, type LeaseDetails, type LeaseStep, type StoredData } from "../format/run.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { SelectOut, StateOut } from "../../protocol/http/responses.ts";
+import { packRetries, unpackRetries } from "../format/failed-steps.ts";
+import { fingerprint } from "../../protocol/frozen/fingerprint.ts";
+import { labelOf } from "../format/operation.ts";
+import type { PatchBody, SelectBody } from "../../protocol/http/requests.ts";
+import { retrySelect, type Begun, type LeaseDetails, type LeaseStep, type StoredData } from "../format/run.ts";
 
 export interface Amendment {
   /** Undefined if the data stays as it is. The lease then stays too. */

@@ -3,10 +3,10 @@
  * its originals. A fork must not continue on work that one of them has compensated, and no run may compensate a child
  * that another one has compensated or still relies on.
  */
-import { causeMark, reversedHold, seedMark, sharedHold } from "../format/repairs/forks.js";
-import type { Acceptance, Hold, Reversal } from "../format/repairs/forks.js";
-import type { RunningData } from "../format/run.js";
-import type { RunView } from "../views/summary.js";
+import { causeMark, reversedHold, seedMark, sharedHold } from "../format/repairs/forks.ts";
+import type { Acceptance, Hold, Reversal } from "../format/repairs/forks.ts";
+import type { RunningData } from "../format/run.ts";
+import type { RunView } from "../views/summary.ts";
 
 /** What a worker knows of the run that it executes. */
 export interface Member extends Pick<RunView, "state" | "space" | "ownId"> {

@@ -4,19 +4,19 @@
  * A step gets an entry in `ended`, which every worker uses in place of an attempt. For a call, the result channel of
  * its task is closed.
  */
-import { begunSteps } from "./amend.js";
-import { unpackRetries } from "../format/failed-steps.js";
-import { closedChannelOf, errorOf, writeStepNotes } from "../format/format.js";
-import { resultOwner } from "../../protocol/frozen/names.js";
-import { labelOf, nameIn, stepNameIn } from "../format/operation.js";
-import { awaitedIn, unfinishedIn } from "./rewind/children.js";
-import { abortedAgain } from "./rewind/dropped-work.js";
-import { behindCompensation, type Rewind } from "./rewind/rewind.js";
-import { skippable } from "./skip.js";
-import { taskOf, taskOp } from "../format/run.js";
-import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.js";
-import type { SettledOut } from "../../protocol/http/runs.js";
-import type { RunView } from "../views/summary.js";
+import { begunSteps } from "./amend.ts";
+import { unpackRetries } from "../format/failed-steps.ts";
+import { closedChannelOf, errorOf, writeStepNotes } from "../format/format.ts";
+import { resultOwner } from "../../protocol/frozen/names.ts";
+import { labelOf, nameIn, stepNameIn } from "../format/operation.ts";
+import { awaitedIn, unfinishedIn } from "./rewind/children.ts";
+import { abortedAgain } from "./rewind/dropped-work.ts";
+import { behindCompensation, type Rewind } from "./rewind/rewind.ts";
+import { skippable } from "./skip.ts";
+import { taskOf, taskOp } from "../format/run.ts";
+import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.ts";
+import type { SettledOut } from "../../protocol/http/runs.ts";
+import type { RunView } from "../views/summary.ts";
 
 /** A step, or the start of a task with its `child` and `activity`. */
 export interface Target extends Notes {

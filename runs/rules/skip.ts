@@ -2,15 +2,15 @@
  * Lets a compensation continue past a send or a close that can never succeed, because its channel is closed or its
  * receiver has ended. Only a person knows whether that value may be left out, so a settlement must ask for it.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { resultOwner } from "../../protocol/frozen/names.js";
-import { isInboxOf, requestNameIn } from "../../protocol/names.js";
-import type { ResultOut } from "../../protocol/http/responses.js";
-import { closedChannelOf, readAs } from "../format/format.js";
-import { parseLabel } from "../format/operation.js";
-import type { JournalEntry } from "../format/run.js";
-import { refusedCloseIn } from "./rewind/closes.js";
-import type { Rewind } from "./rewind/rewind.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { resultOwner } from "../../protocol/frozen/names.ts";
+import { isInboxOf, requestNameIn } from "../../protocol/names.ts";
+import type { ResultOut } from "../../protocol/http/responses.ts";
+import { closedChannelOf, readAs } from "../format/format.ts";
+import { parseLabel } from "../format/operation.ts";
+import type { JournalEntry } from "../format/run.ts";
+import { refusedCloseIn } from "./rewind/closes.ts";
+import type { Rewind } from "./rewind/rewind.ts";
 
 /** The failed operations of compensations that a settlement can skip. */
 export function skippable({ way, removed }: Rewind): JournalEntry[] {

@@ -2,13 +2,13 @@
  * What a task needs of its limits, for a node or a host. They have no code, so they use the stored definition and what
  * the caller has computed.
  */
-import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../../protocol/definitions.js";
-import { isReference, type Reference } from "../../protocol/large-values.js";
-import type { Json } from "../../protocol/http/responses.js";
-import type { WorkersOut } from "../../protocol/http/runs.js";
-import { limited } from "../../protocol/serves.js";
-import type { StoredData, TaskInput } from "../format/run.js";
-import type { Arrival } from "./take-limits.js";
+import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../../protocol/definitions.ts";
+import { isReference, type Reference } from "../../protocol/large-values.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { WorkersOut } from "../../protocol/http/runs.ts";
+import { limited } from "../../protocol/serves.ts";
+import type { StoredData, TaskInput } from "../format/run.ts";
+import type { Arrival } from "./take-limits.ts";
 
 export interface Queue {
   readonly definitions: readonly DefinitionOut[];

@@ -4,8 +4,8 @@
  * The code of every task is the same, one step (sdk/library/activity.ts). So a node needs no interpreter to serve it to
  * a worker in another language, and it stores what the interpreter would: either kind of worker can continue the task.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { Json, ResultOut, StateOut } from "../../protocol/http/responses.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { Json, ResultOut, StateOut } from "../../protocol/http/responses.ts";
 import {
   attemptsMade,
   died,
@@ -14,15 +14,15 @@ import {
   afterAttempt,
   afterLostAttempt,
   type TryNotes,
-} from "../format/attempts.js";
-import { durationText, parseDuration } from "../../protocol/duration.js";
-import { endOf, endStatusOf } from "../format/end.js";
-import { factsOf, withFacts, readAs, readData, writeStepNotes, writeRun } from "../format/format.js";
-import { labelOf } from "../format/operation.js";
-import { exhaustedReason } from "../format/pauses.js";
-import type { SelectBody } from "../../protocol/http/requests.js";
-import { cancelSelect } from "../../protocol/frozen/names.js";
-import { marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "../format/run.js";
+} from "../format/attempts.ts";
+import { durationText, parseDuration } from "../../protocol/duration.ts";
+import { endOf, endStatusOf } from "../format/end.ts";
+import { factsOf, withFacts, readAs, readData, writeStepNotes, writeRun } from "../format/format.ts";
+import { labelOf } from "../format/operation.ts";
+import { exhaustedReason } from "../format/pauses.ts";
+import type { SelectBody } from "../../protocol/http/requests.ts";
+import { cancelSelect } from "../../protocol/frozen/names.ts";
+import { marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "../format/run.ts";
 import type {
   Completion,
   DoneData,
@@ -33,8 +33,8 @@ import type {
   StoredData,
   TaskInput,
   WrittenError,
-} from "../format/run.js";
-import { interruptionError, startNow } from "../format/start.js";
+} from "../format/run.ts";
+import { interruptionError, startNow } from "../format/start.ts";
 
 /** A task whose step has not ended. */
 export interface Task {

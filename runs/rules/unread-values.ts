@@ -2,14 +2,14 @@
  * Decides which values of shared channels the end of a run lists as unread. Their senders were told that they have arrived,
  * so a person must learn that no code has dealt with them.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { UnreadItem } from "../../protocol/http/requests.js";
-import type { ResultOut } from "../../protocol/http/responses.js";
-import { readAs } from "../format/format.js";
-import { isSharedCase } from "../format/offers.js";
-import { marks, type JournalEntry, type WrittenError } from "../format/run.js";
-import { exchangeIn, withFailedIterations } from "./rewind/values.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { UnreadItem } from "../../protocol/http/requests.ts";
+import type { ResultOut } from "../../protocol/http/responses.ts";
+import { readAs } from "../format/format.ts";
+import { isSharedCase } from "../format/offers.ts";
+import { marks, type JournalEntry, type WrittenError } from "../format/run.ts";
+import { exchangeIn, withFailedIterations } from "./rewind/values.ts";
 
 /** The value that the run `id` has sent or received at a shared channel with this entry. */
 export function handoverIn(id: string, entry: JournalEntry | undefined): ResultOut | undefined {

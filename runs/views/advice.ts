@@ -2,14 +2,14 @@
  * What helps a run or a plain state, as a list of actions. The command shows one as a command line, and the console as a button
  * or a link.
  */
-import type { LinkOut, WaitOut, WhyOut } from "../../protocol/http/inspection.js";
-import { objectionToChange } from "../format/internal.js";
-import { resultOwner } from "../../protocol/frozen/names.js";
-import { inboxName, isInboxOf, isPromiseOf, isReceiptChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
-import type { LimitWaitOut, RecordOut, RunOut, RunProblemOut } from "../../protocol/http/runs.js";
-import { subjectOf, type Situation } from "./situation.js";
-import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { inboxesOf, inboxNamesIn } from "./waiting.js";
+import type { LinkOut, WaitOut, WhyOut } from "../../protocol/http/inspection.ts";
+import { objectionToChange } from "../format/internal.ts";
+import { resultOwner } from "../../protocol/frozen/names.ts";
+import { inboxName, isInboxOf, isPromiseOf, isReceiptChannel, ownerOf, requestNameIn } from "../../protocol/names.ts";
+import type { LimitWaitOut, RecordOut, RunOut, RunProblemOut } from "../../protocol/http/runs.ts";
+import { subjectOf, type Situation } from "./situation.ts";
+import { isOfLimit } from "../../protocol/frozen/limits.ts";
+import { inboxesOf, inboxNamesIn } from "./waiting.ts";
 
 export type Action = (Look | Change) & {
   /** What a person does first, or instead, outside of slct. It ends with "then" or "or". */

@@ -2,7 +2,7 @@
  * The start of a child and the first wait for its result are one record of a timeline, a call. Their entries can be pages apart, so
  * an index of the journal says which belong together.
  */
-import type { Draft } from "./records.js";
+import type { Draft } from "./records.ts";
 
 type Start = Pick<Draft, "Op" | "Name" | "StartedAt">;
 

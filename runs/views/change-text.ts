@@ -1,7 +1,7 @@
 /**
  * The outcomes of changes, in the sentences that the command and the console show.
  */
-import type { RecordOut, RetryOut } from "../../protocol/http/runs.js";
+import type { RecordOut, RetryOut } from "../../protocol/http/runs.ts";
 
 export function settledSentence({ ID, DryRun, Settled }: RetryOut): string {
   // The response to a repetition does not name the step.

@@ -11,17 +11,17 @@ import {
   unreadCancellationOf,
   type Action,
   type RepairAdvice,
-} from "./advice.js";
-import type { StateOut } from "../../protocol/http/responses.js";
-import type { FindingOut, WhyOut } from "../../protocol/http/inspection.js";
-import { typeOf } from "../../protocol/names.js";
-import { gaveUp, isOutOfAttempts } from "../format/pauses.js";
-import { age, countdown, countText, duration, joined, type Phrase } from "./phrase.js";
-import type { RunOut, RunProblemOut } from "../../protocol/http/runs.js";
-import { subjectOf, type Blocker, type Situation } from "./situation.js";
-import { titleOf, traceOfRun } from "../format/values/trace.js";
-import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { caseText, isUnserved } from "./waiting.js";
+} from "./advice.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import type { FindingOut, WhyOut } from "../../protocol/http/inspection.ts";
+import { typeOf } from "../../protocol/names.ts";
+import { gaveUp, isOutOfAttempts } from "../format/pauses.ts";
+import { age, countdown, countText, duration, joined, type Phrase } from "./phrase.ts";
+import type { RunOut, RunProblemOut } from "../../protocol/http/runs.ts";
+import { subjectOf, type Blocker, type Situation } from "./situation.ts";
+import { titleOf, traceOfRun } from "../format/values/trace.ts";
+import { isOfLimit } from "../../protocol/frozen/limits.ts";
+import { caseText, isUnserved } from "./waiting.ts";
 
 export interface Explanation {
   readonly sentence: Phrase;

@@ -1,10 +1,10 @@
 /**
  * The words in which the command, the console and the findings show limits.
  */
-import { boundText, readRuleId } from "../../protocol/frozen/limits.js";
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import type { LimitOut } from "../../protocol/limits.js";
-import type { BoundOut } from "../../protocol/http/responses.js";
+import { boundText, readRuleId } from "../../protocol/frozen/limits.ts";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import type { LimitOut } from "../../protocol/limits.ts";
+import type { BoundOut } from "../../protocol/http/responses.ts";
 
 /** A limit, or one of its keys that has a value of its own. Only the limit itself has `Use`. */
 export type LimitRow = LimitOut & { readonly Key?: string };

@@ -1,7 +1,7 @@
 /**
  * Tells a failure that the code of a workflow has decided, such as a declined card, from one that needs a person.
  */
-import type { WrittenError } from "../format/run.js";
+import type { WrittenError } from "../format/run.ts";
 
 /** With these codes, slct fails a run by itself. */
 export const undecidedCodes: ReadonlySet<string> = new Set([

@@ -1,20 +1,20 @@
 /** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
-import { holdText, releaseCommand, type HoldOut } from "../../protocol/http/holds.js";
-import { reasonsWithoutCode } from "../../migrations/runs/leftovers.js";
-import { durationText } from "../../protocol/duration.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Json, StateOut } from "../../protocol/http/responses.js";
-import { attemptsMade } from "../format/attempts.js";
-import { factsOf } from "../format/format.js";
-import { markLabel } from "../../protocol/labels.js";
-import { typeOf } from "../../protocol/names.js";
-import { owedBy } from "../format/repairs/owed.js";
-import { retrySelect, returnedIn, silenceMsMax, taskOf } from "../format/run.js";
-import type { DoneData, LeaseDetails, StoredData } from "../format/run.js";
-import { shortened } from "../format/values/shorten.js";
-import { bugReason, exhaustedIn, failuresText, isOutOfAttempts, type PauseCode } from "../format/pauses.js";
-import type { RunProblemOut, WorkerOut } from "../../protocol/http/runs.js";
-import { isServed, limited, upTo } from "../../protocol/serves.js";
+import { holdText, releaseCommand, type HoldOut } from "../../protocol/http/holds.ts";
+import { reasonsWithoutCode } from "../../migrations/runs/leftovers.ts";
+import { durationText } from "../../protocol/duration.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json, StateOut } from "../../protocol/http/responses.ts";
+import { attemptsMade } from "../format/attempts.ts";
+import { factsOf } from "../format/format.ts";
+import { markLabel } from "../../protocol/labels.ts";
+import { typeOf } from "../../protocol/names.ts";
+import { owedBy } from "../format/repairs/owed.ts";
+import { retrySelect, returnedIn, silenceMsMax, taskOf } from "../format/run.ts";
+import type { DoneData, LeaseDetails, StoredData } from "../format/run.ts";
+import { shortened } from "../format/values/shorten.ts";
+import { bugReason, exhaustedIn, failuresText, isOutOfAttempts, type PauseCode } from "../format/pauses.ts";
+import type { RunProblemOut, WorkerOut } from "../../protocol/http/runs.ts";
+import { isServed, limited, upTo } from "../../protocol/serves.ts";
 
 export interface Symptoms {
   readonly state: Pick<StateOut, "ID" | "Status" | "UpdatedAt"> &

@@ -4,14 +4,14 @@
  * An entry may have no notes, so every time is optional. Each function takes names without a
  * namespace, as the journal has them, and returns them with their namespace.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { notTakenText } from "../format/ask.js";
-import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.js";
-import { itemsOut } from "../format/maps.js";
-import { replyKeyIn } from "../format/ask.js";
-import { resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { notTakenText } from "../format/ask.ts";
+import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.ts";
+import { itemsOut } from "../format/maps.ts";
+import { replyKeyIn } from "../format/ask.ts";
+import { resultOwner, cancelSelect } from "../../protocol/frozen/names.ts";
 import {
   hiddenSignalsOf,
   inboxName,
@@ -20,16 +20,16 @@ import {
   isInboxOf,
   requestNameIn,
   typeOf,
-} from "../../protocol/names.js";
-import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.js";
-import { owedBy } from "../format/repairs/owed.js";
-import { storedSignalOf, marks, readRetakeSelect } from "../format/run.js";
-import { withTry } from "../format/attempts.js";
-import { shortError } from "../format/values/shorten.js";
-import { summarize } from "../format/values/step-summary.js";
-import type { StoredSignal, Notes, PastEntry, Stored, Try, WrittenError } from "../format/run.js";
-import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/http/runs.js";
-import { errorOut, type RunView } from "./summary.js";
+} from "../../protocol/names.ts";
+import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.ts";
+import { owedBy } from "../format/repairs/owed.ts";
+import { storedSignalOf, marks, readRetakeSelect } from "../format/run.ts";
+import { withTry } from "../format/attempts.ts";
+import { shortError } from "../format/values/shorten.ts";
+import { summarize } from "../format/values/step-summary.ts";
+import type { StoredSignal, Notes, PastEntry, Stored, Try, WrittenError } from "../format/run.ts";
+import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/http/runs.ts";
+import { errorOut, type RunView } from "./summary.ts";
 
 /** What a record needs from its run, besides the entry. */
 export type RecordContext = Partial<Pick<RunView, "done">> &

@@ -1,8 +1,8 @@
 /**
  * What a repair does to children and to received values, in the sentences that the command and the console show.
  */
-import { countText } from "./phrase.js";
-import { unreadOp, type DroppedOut, type RetryOut, type TotalOut } from "../../protocol/http/runs.js";
+import { countText } from "./phrase.ts";
+import { unreadOp, type DroppedOut, type RetryOut, type TotalOut } from "../../protocol/http/runs.ts";
 
 export function owedSentences({ Owed = [] }: RetryOut): string[] {
   return Owed.map(

@@ -1,9 +1,9 @@
 /**
  * Reads a schedule from its state, and has the words in which the command and the console show it.
  */
-import { splitId } from "../../protocol/frozen/names.js";
-import { prefixOf, scheduleName } from "../../protocol/names.js";
-import type { StateOut } from "../../protocol/http/responses.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import { prefixOf, scheduleName } from "../../protocol/names.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
 
 /** Undefined if the schedule was removed or has ended. `View` is `ScheduleView` of the SDK, which owns the options. */
 export function scheduleIn<View>({ ID, Status, Vars = {} }: StateOut): View | undefined {

@@ -1,8 +1,8 @@
 /**
  * The facts from which a run, or a plain state, is explained. A reader passes those that it has read.
  */
-import type { WhyOut } from "../../protocol/http/inspection.js";
-import type { RunOut } from "../../protocol/http/runs.js";
+import type { WhyOut } from "../../protocol/http/inspection.ts";
+import type { RunOut } from "../../protocol/http/runs.ts";
 
 /** A situation has the run, the node's response to `why`, or both. A plain state has no run. */
 export type Situation = Surroundings &

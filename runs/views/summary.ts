@@ -1,18 +1,18 @@
 /**
  * Reads the state of a run as the routes for runs show it: status, input, output and problem. No view shows the seed.
  */
-import type { HoldOut } from "../../protocol/http/holds.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { StateOut } from "../../protocol/http/responses.js";
-import { isRunData, factsOf, inStoredForm } from "../format/format.js";
-import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import { isWorkflowName, typeOf } from "../../protocol/names.js";
-import { owedOf, problemOf } from "./problem.js";
-import { isEnvelope, runOf, taskOf } from "../format/run.js";
-import { shortError } from "../format/values/shorten.js";
-import { traceIn } from "../format/values/trace.js";
-import { markLabel, withoutMark } from "../../protocol/labels.js";
-import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/run.js";
+import type { HoldOut } from "../../protocol/http/holds.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { StateOut } from "../../protocol/http/responses.ts";
+import { isRunData, factsOf, inStoredForm } from "../format/format.ts";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
+import { isWorkflowName, typeOf } from "../../protocol/names.ts";
+import { owedOf, problemOf } from "./problem.ts";
+import { isEnvelope, runOf, taskOf } from "../format/run.ts";
+import { shortError } from "../format/values/shorten.ts";
+import { traceIn } from "../format/values/trace.ts";
+import { markLabel, withoutMark } from "../../protocol/labels.ts";
+import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/run.ts";
 import type {
   Action,
   ErrorOut,
@@ -21,8 +21,8 @@ import type {
   RunStatusFilter,
   RunSummaryOut,
   WorkerOut,
-} from "../../protocol/http/runs.js";
-import { terminatingReason } from "../format/pauses.js";
+} from "../../protocol/http/runs.ts";
+import { terminatingReason } from "../format/pauses.ts";
 
 /** A state that is a run. */
 export interface RunView {

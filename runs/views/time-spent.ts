@@ -4,9 +4,9 @@
  * Branches and children overlap, so each moment counts once: as work if any step ran, else as queue if any run waited
  * for a worker, else as a wait.
  */
-import type { ChangeOut } from "../../protocol/http/inspection.js";
-import type { Repair } from "../format/repairs/repair.js";
-import type { RecordOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.js";
+import type { ChangeOut } from "../../protocol/http/inspection.ts";
+import type { Repair } from "../format/repairs/repair.ts";
+import type { RecordOut, RunSummaryOut, TimelineOut } from "../../protocol/http/runs.ts";
 
 /** The clock of a worker may be behind that of the log, so the code can seem to continue before the resume. */
 const clockMarginMs = 250;

@@ -1,7 +1,7 @@
 /**
  * Sums and shows the tokens of models in a timeline.
  */
-import type { TimelineOut, TokensOut } from "../../protocol/http/runs.js";
+import type { TimelineOut, TokensOut } from "../../protocol/http/runs.ts";
 
 /** The sum of the tokens over the steps of a whole timeline. Undefined if no step has tokens. */
 export function tokensOf({ Records, Totals = [] }: Pick<TimelineOut, "Records" | "Totals">): TokensOut | undefined {

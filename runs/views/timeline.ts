@@ -1,19 +1,19 @@
 /**
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
-import { plainView } from "../../protocol/forms.js";
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { cancelSelect, namespaceOf, stepTakeEnding } from "../../protocol/frozen/names.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { ChangeOut } from "../../protocol/http/inspection.js";
-import type { Json, ResultOut, SelectOut } from "../../protocol/http/responses.js";
-import { attemptsMade } from "../format/attempts.js";
-import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
-import { errorOf, isOperation, readAs } from "../format/format.js";
-import { isInMap } from "../format/maps.js";
-import { isInboxOf, localName } from "../../protocol/names.js";
-import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
-import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
+import { plainView } from "../../protocol/forms.ts";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { cancelSelect, namespaceOf, stepTakeEnding } from "../../protocol/frozen/names.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { ChangeOut } from "../../protocol/http/inspection.ts";
+import type { Json, ResultOut, SelectOut } from "../../protocol/http/responses.ts";
+import { attemptsMade } from "../format/attempts.ts";
+import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.ts";
+import { errorOf, isOperation, readAs } from "../format/format.ts";
+import { isInMap } from "../format/maps.ts";
+import { isInboxOf, localName } from "../../protocol/names.ts";
+import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.ts";
+import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.ts";
 import {
   completion,
   storedSignalOf,
@@ -25,14 +25,14 @@ import {
   startSelect,
   taskOf,
   taskOp,
-} from "../format/run.js";
-import type { Repair } from "../format/repairs/repair.js";
-import { shortened } from "../format/values/shorten.js";
-import type { Begun, Holder, JournalEntry, LeaseDetails, StoredSignal, PastEntry, StoredData } from "../format/run.js";
-import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/http/runs.js";
-import { errorOut, inputOf, isEnd, valuesOf, type RunView } from "./summary.js";
-import { heldSignals, isUnseenValue } from "./unread.js";
-import { storedPast, withPast } from "../format/past.js";
+} from "../format/run.ts";
+import type { Repair } from "../format/repairs/repair.ts";
+import { shortened } from "../format/values/shorten.ts";
+import type { Begun, Holder, JournalEntry, LeaseDetails, StoredSignal, PastEntry, StoredData } from "../format/run.ts";
+import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/http/runs.ts";
+import { errorOut, inputOf, isEnd, valuesOf, type RunView } from "./summary.ts";
+import { heldSignals, isUnseenValue } from "./unread.ts";
+import { storedPast, withPast } from "../format/past.ts";
 
 export const valueModes = ["cut", "full", "none"] as const;
 

@@ -1,8 +1,8 @@
 /**
  * Counts the work of a repair by its names, so that a short list can name all of it.
  */
-import { typeOf } from "../../protocol/names.js";
-import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/http/runs.js";
+import { typeOf } from "../../protocol/names.ts";
+import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/http/runs.ts";
 
 /** A response has at most this many totals. */
 export const totalsMax = 10_000;

@@ -2,12 +2,12 @@
  * The signals that a run has not read: those in its inboxes, and those that had left them when the run ended. Also the
  * values of shared channels that its code has not dealt with.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { ResultOut, StateOut } from "../../protocol/http/responses.js";
-import { replyKeyIn } from "../format/ask.js";
-import { inboxName, isInboxOf } from "../../protocol/names.js";
-import { shortened } from "../format/values/shorten.js";
-import type { DoneData, StoredData } from "../format/run.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { ResultOut, StateOut } from "../../protocol/http/responses.ts";
+import { replyKeyIn } from "../format/ask.ts";
+import { inboxName, isInboxOf } from "../../protocol/names.ts";
+import { shortened } from "../format/values/shorten.ts";
+import type { DoneData, StoredData } from "../format/run.ts";
 
 /** A commit reports at most this many values, each by a name of at most this length. */
 const droppedMax = 100;

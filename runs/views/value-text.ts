@@ -1,7 +1,7 @@
 /**
  * References and bytes as people see them, in the command and in the console: a size, and no key or base64.
  */
-import { isReference, type Reference } from "../../protocol/large-values.js";
+import { isReference, type Reference } from "../../protocol/large-values.ts";
 
 const units = ["KiB", "MiB", "GiB"];
 /** Within a JSON string, quotes are escaped. So these patterns match only real objects. */

@@ -1,15 +1,15 @@
 /**
  * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { CaseOut, SelectOut, StateOut } from "../../protocol/http/responses.js";
-import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.js";
-import { isOfLimit, readRuleId, type LimitName } from "../../protocol/frozen/limits.js";
-import { resultOwner, splitId } from "../../protocol/frozen/names.js";
-import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { isReceiptChannel, isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { LimitWaitOut, RecordCaseOut, RecordOut } from "../../protocol/http/runs.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { CaseOut, SelectOut, StateOut } from "../../protocol/http/responses.ts";
+import type { LimitUseOut, WaitOut } from "../../protocol/http/inspection.ts";
+import { isOfLimit, readRuleId, type LimitName } from "../../protocol/frozen/limits.ts";
+import { resultOwner, splitId } from "../../protocol/frozen/names.ts";
+import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.ts";
+import { isReceiptChannel, isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { LimitWaitOut, RecordCaseOut, RecordOut } from "../../protocol/http/runs.ts";
 
 /**
  * What a case of the run `id` waits for, in the terms of its code: a signal, a child, a promise or an object.

@@ -5,12 +5,12 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { join } from "node:path";
-import type { NodeOut } from "../../protocol/http/responses.js";
-import { startCluster, type ClusterChild, type RunningMember } from "../cluster-child.js";
-import { leaderAt, poll, readCluster } from "../../src/cli/local/cluster-status.js";
-import { projectDir } from "../../src/cli/local/project.js";
-import { at, curl, expect, heading, note } from "./stage.js";
-import { isEmpty } from "./wake-ups.js";
+import type { NodeOut } from "../../protocol/http/responses.ts";
+import { startCluster, type ClusterChild, type RunningMember } from "../cluster-child.ts";
+import { leaderAt, poll, readCluster } from "../../src/cli/local/cluster-status.ts";
+import { projectDir } from "../../src/cli/local/project.ts";
+import { at, curl, expect, heading, note } from "./stage.ts";
+import { isEmpty } from "./wake-ups.ts";
 
 const rounds = 40;
 const killAtRound = 12;

@@ -3,7 +3,7 @@
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import type { Json } from "../../protocol/http/responses.js";
+import type { Json } from "../../protocol/http/responses.ts";
 
 const run = promisify(execFile);
 const shownMax = 400;

@@ -5,8 +5,8 @@ import { createHmac, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { Json } from "../../protocol/http/responses.js";
-import { at, curl, expect, heading, note } from "./stage.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import { at, curl, expect, heading, note } from "./stage.ts";
 
 /** @param apis base URLs of three nodes */
 export async function wokenByPoll([first, second, third]: readonly [string, string, string]): Promise<void> {

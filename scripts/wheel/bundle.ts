@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
-import { projectDir } from "../../src/cli/local/project.js";
+import { projectDir } from "../../src/cli/local/project.ts";
 
 export interface WheelFile {
   /** With `/`. */

@@ -9,8 +9,8 @@ import { createWriteStream, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createZipArchive, ZipEntry } from "node:zlib";
-import { projectDir } from "../../src/cli/local/project.js";
-import { filesOf, type Bundle, type WheelFile } from "./bundle.js";
+import { projectDir } from "../../src/cli/local/project.ts";
+import { filesOf, type Bundle, type WheelFile } from "./bundle.ts";
 
 const pythonDir = join(projectDir, "python");
 

@@ -2,21 +2,21 @@
  * Checks the arguments that a program gives to a client. Calls within the client pass wider objects, and are not
  * checked.
  */
-import { ambiguityOfRate } from "../../protocol/duration.js";
-import type { ListChannelsOptions } from "./states/channels.js";
-import type { EventsOptions, ListEventsOptions } from "./states/events.js";
-import type { StartAndTellOptions, TellOptions } from "./runs/inboxes.js";
-import { SlctError } from "../values/errors.js";
-import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.js";
-import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
-import { checkOptions, isRecord, problemsOf, refuseAny, shown } from "../values/options.js";
-import type { Kind, Kinds, KindsOf } from "../values/options.js";
-import type { CancelOptions, ResultOptions } from "./runs/workflows.js";
-import type { CallOptions, ReadOptions } from "./http/request.js";
-import type { LimitValues } from "./runs/limits.js";
-import type { RepairOptions, ResetOptions, ResumeOptions } from "./runs/repairs.js";
-import { actions, noForce } from "../../protocol/http/runs.js";
-import type { RetryRunOptions } from "./runs/repairs.js";
+import { ambiguityOfRate } from "../../protocol/duration.ts";
+import type { ListChannelsOptions } from "./states/channels.ts";
+import type { EventsOptions, ListEventsOptions } from "./states/events.ts";
+import type { StartAndTellOptions, TellOptions } from "./runs/inboxes.ts";
+import { SlctError } from "../values/errors.ts";
+import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.ts";
+import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.ts";
+import { checkOptions, isRecord, problemsOf, refuseAny, shown } from "../values/options.ts";
+import type { Kind, Kinds, KindsOf } from "../values/options.ts";
+import type { CancelOptions, ResultOptions } from "./runs/workflows.ts";
+import type { CallOptions, ReadOptions } from "./http/request.ts";
+import type { LimitValues } from "./runs/limits.ts";
+import type { RepairOptions, ResetOptions, ResumeOptions } from "./runs/repairs.ts";
+import { actions, noForce } from "../../protocol/http/runs.ts";
+import type { RetryRunOptions } from "./runs/repairs.ts";
 import type {
   ChangeRunsOptions,
   CountRunsOptions,
@@ -25,14 +25,14 @@ import type {
   ListRunsOptions,
   RunFilter,
   TimelineOptions,
-} from "./runs/runs.js";
-import { runStatuses, statusFilters } from "../../protocol/http/runs.js";
-import { valueModes } from "../../runs/views/timeline.js";
-import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states/states.js";
-import type { SubscribeOptions } from "./runs/streams.js";
-import type { RetryOptions, TransportOptions } from "./http/transport.js";
-import { runKinds } from "../values/start.js";
-import type { StartOptions } from "./runs/starts.js";
+} from "./runs/runs.ts";
+import { runStatuses, statusFilters } from "../../protocol/http/runs.ts";
+import { valueModes } from "../../runs/views/timeline.ts";
+import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states/states.ts";
+import type { SubscribeOptions } from "./runs/streams.ts";
+import type { RetryOptions, TransportOptions } from "./http/transport.ts";
+import { runKinds } from "../values/start.ts";
+import type { StartOptions } from "./runs/starts.ts";
 
 const patience: KindsOf<RetryOptions> = {
   timeoutMs: atLeast(0),

@@ -1,9 +1,9 @@
 /**
  * The clock of clients and workers, for deadlines, pauses and heartbeats. Tests replace it with virtual time.
  */
-import type { Codecs } from "../values/codecs/codec.js";
-import type * as web from "../values/web.js";
-import { offAbort, onAbort } from "./http/abort.js";
+import type { Codecs } from "../values/codecs/codec.ts";
+import type * as web from "../values/web.ts";
+import { offAbort, onAbort } from "./http/abort.ts";
 
 /** Tells the time and calls back later. */
 export interface Clock {

@@ -1,8 +1,8 @@
 /**
  * Calls that keep workers away from a workflow, a namespace or the cluster.
  */
-import type { HoldOut, HoldsOut } from "../../protocol/http/holds.js";
-import type { CallOptions, Requester } from "./http/request.js";
+import type { HoldOut, HoldsOut } from "../../protocol/http/holds.ts";
+import type { CallOptions, Requester } from "./http/request.ts";
 
 export type HoldCalls = ReturnType<typeof holdCalls>;
 

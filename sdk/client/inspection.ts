@@ -1,7 +1,7 @@
 /** Calls that tell why something waits. docs/reference/routes.md lists their routes. */
-import type * as out from "../../protocol/http/inspection.js";
-import type { Duration } from "../values/duration.js";
-import { seconds, type CallOptions, type ReadOptions, type Requester } from "./http/request.js";
+import type * as out from "../../protocol/http/inspection.ts";
+import type { Duration } from "../values/duration.ts";
+import { seconds, type CallOptions, type ReadOptions, type Requester } from "./http/request.ts";
 
 export function inspectionCalls(requester: Requester) {
   const read = <T>(path: string, options: ReadOptions, query: Record<string, string | number | undefined> = {}) =>

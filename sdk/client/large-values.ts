@@ -1,21 +1,21 @@
 /**
  * The routes `/value`, through which a client reaches the store of the nodes. So a program needs no credentials for it.
  */
-import type { Json } from "../../protocol/http/responses.js";
+import type { Json } from "../../protocol/http/responses.ts";
 import {
   hasEncodedContent,
   isReference,
   type Reference,
   type ValueKeyOut,
   type ValueStoreOut,
-} from "../../protocol/large-values.js";
-import type { Codecs } from "../values/codecs/codec.js";
-import { decodeValues } from "../values/codecs/encoded-values.js";
-import { isSlctError, SlctError } from "../values/errors.js";
-import { restore } from "../values/stored/json.js";
-import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/stored/value-store.js";
-import type { CallOptions } from "./http/request.js";
-import type { Transport } from "./http/transport.js";
+} from "../../protocol/large-values.ts";
+import type { Codecs } from "../values/codecs/codec.ts";
+import { decodeValues } from "../values/codecs/encoded-values.ts";
+import { isSlctError, SlctError } from "../values/errors.ts";
+import { restore } from "../values/stored/json.ts";
+import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/stored/value-store.ts";
+import type { CallOptions } from "./http/request.ts";
+import type { Transport } from "./http/transport.ts";
 
 /** An attempt gets one more millisecond for this many bytes, so a transfer may be as slow as 4 Mbit/s. */
 const bytesPerMs = 500;

@@ -1,9 +1,9 @@
 /**
  * Calls about the cluster itself: nodes, members, workers, health, metrics, backup.
  */
-import type { ClusterOut, Json, LeasesOut } from "../../protocol/http/responses.js";
-import type { CallOptions, MutationOptions, Requester } from "./http/request.js";
-import type * as web from "../values/web.js";
+import type { ClusterOut, Json, LeasesOut } from "../../protocol/http/responses.ts";
+import type { CallOptions, MutationOptions, Requester } from "./http/request.ts";
+import type * as web from "../values/web.ts";
 
 /** Options of `listLeases`. */
 export interface ListLeasesOptions extends CallOptions {

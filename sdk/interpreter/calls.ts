@@ -8,10 +8,10 @@
  * | is interrupted at another operation | before the compensations, or with the end           |
  * | is terminated or deleted            | in that write, because it listens to its `caller`   |
  */
-import { resultOwner } from "../../protocol/frozen/names.js";
-import type { Branch } from "./interruption/cancellation.js";
-import type { Open } from "./open.js";
-import type { Run } from "./run.js";
+import { resultOwner } from "../../protocol/frozen/names.ts";
+import type { Branch } from "./interruption/cancellation.ts";
+import type { Open } from "./open.ts";
+import type { Run } from "./run.ts";
 
 /** Whether an interruption of the run cancels a call that this branch makes now. */
 export function isInterruptible({ phase }: Run, branch: Branch): boolean {

@@ -5,8 +5,8 @@
  * (invariant I1). After each change below that is no longer true, so `unstored.mustCommit` holds the steps back until
  * the next commit. The flags are read-only for all other files.
  */
-import type { JournalEntry } from "../../runs/format/run.js";
-import type { Run } from "./run.js";
+import type { JournalEntry } from "../../runs/format/run.ts";
+import type { Run } from "./run.ts";
 
 /** This worker has decided something that another worker could decide differently, such as the verdict of a schema. */
 export function noteDecision(run: Run): void {

@@ -1,7 +1,7 @@
 /**
  * The record of a run whose children may have to be cancelled. operations.ts and calls.ts decide when.
  */
-import type { Named } from "./open.js";
+import type { Named } from "./open.ts";
 
 export interface Children {
   /** The children that are cancelled when a part of this run ends, by their IDs. */

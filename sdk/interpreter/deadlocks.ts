@@ -5,10 +5,10 @@
  * An object counts as waiting if one of its selects waits only for the result of its call. A call that nobody awaits
  * blocks nobody.
  */
-import { resultChannel } from "../../protocol/frozen/names.js";
-import type { WrittenError } from "../../runs/format/run.js";
-import type { OpenSelect } from "./open.js";
-import type { Effect } from "./commit/unstored.js";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import type { WrittenError } from "../../runs/format/run.ts";
+import type { OpenSelect } from "./open.ts";
+import type { Effect } from "./commit/unstored.ts";
 
 export interface Deadlock {
   readonly kind: "deadlock";

@@ -1,10 +1,10 @@
 /**
  * What a run is restored from: its stored state, its workflow, and what an earlier execution of its code has left.
  */
-import type { Json, SelectOut } from "../../protocol/http/responses.js";
-import type { Begun, LeaseStep, RunningData, WrittenError } from "../../runs/format/run.js";
-import type { Spill } from "./commit/spill.js";
-import type { Left } from "./replay/takeover.js";
+import type { Json, SelectOut } from "../../protocol/http/responses.ts";
+import type { Begun, LeaseStep, RunningData, WrittenError } from "../../runs/format/run.ts";
+import type { Spill } from "./commit/spill.ts";
+import type { Left } from "./replay/takeover.ts";
 
 /** What a run is restored from. */
 export interface Origin extends Snapshot {

@@ -5,9 +5,9 @@
  * one in the branch that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of
  * an old iteration can be found by their names, and dropped. A scope skips the names that a repair has spent.
  */
-import type { Epoch, Moment } from "../../runs/format/run.js";
-import { SlctError } from "../values/errors.js";
-import type { Branch } from "./interruption/cancellation.js";
+import type { Epoch, Moment } from "../../runs/format/run.ts";
+import { SlctError } from "../values/errors.ts";
+import type { Branch } from "./interruption/cancellation.ts";
 
 /** A part of the code that numbers its own operations: the main function, a branch, or an iteration of a loop. */
 export interface Scope {

@@ -4,23 +4,23 @@
  * Each task is a run that is named after its queue and executes one step. So it has what every run has: a state to look
  * at, a result, cancellation, retries and `startAt`.
  */
-import { durationText } from "../../protocol/duration.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { checked, validateStored, type Checked, type StandardSchema } from "../values/channel.js";
-import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
-import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { store } from "../values/stored/json.js";
-import { heartbeatChannel } from "../../protocol/names.js";
-import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
-import { checkOptions, type KindsOf } from "../values/options.js";
-import { applySchema } from "../values/schemas.js";
-import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
-import { define, type Definition } from "../workflow/definition.js";
-import type { OwnContext } from "../workflow/replay/instance.js";
-import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/limits.js";
-import { activityKinds } from "../workflow/options.js";
-import { taskVersion, type TaskInput } from "../../runs/format/run.js";
+import { durationText } from "../../protocol/duration.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { checked, validateStored, type Checked, type StandardSchema } from "../values/channel.ts";
+import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.ts";
+import { Failure, isSlctError, SlctError } from "../values/errors.ts";
+import { store } from "../values/stored/json.ts";
+import { heartbeatChannel } from "../../protocol/names.ts";
+import { checkWorkflowName, type DefinitionRef } from "../values/reference.ts";
+import { checkOptions, type KindsOf } from "../values/options.ts";
+import { applySchema } from "../values/schemas.ts";
+import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.ts";
+import { define, type Definition } from "../workflow/definition.ts";
+import type { OwnContext } from "../workflow/replay/instance.ts";
+import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/limits.ts";
+import { activityKinds } from "../workflow/options.ts";
+import { taskVersion, type TaskInput } from "../../runs/format/run.ts";
 
 /** Limits of an activity. Times and retries are sent with each task, so the values of the caller apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {

@@ -4,11 +4,11 @@
  * A transition is a plain function of the machine's data and the event. `Data` holds only the name of the state and one
  * value, however long the machine runs. Internally a machine is a loop with the carry `{ state, data }`.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import type { Case, Cases } from "../values/cases.js";
-import { Failure } from "../values/errors.js";
-import { checkOptions } from "../values/options.js";
-import type { Untyped } from "../values/shape.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { Case, Cases } from "../values/cases.ts";
+import { Failure } from "../values/errors.ts";
+import { checkOptions } from "../values/options.ts";
+import type { Untyped } from "../values/shape.ts";
 import type {
   OtherRun,
   LoopContext,
@@ -17,9 +17,9 @@ import type {
   Settled,
   StepContext,
   StepOptions,
-} from "../workflow/context.js";
-import { define, type DefinitionOptions, type Definition } from "../workflow/definition.js";
-import { machineKinds } from "../workflow/options.js";
+} from "../workflow/context.ts";
+import { define, type DefinitionOptions, type Definition } from "../workflow/definition.ts";
+import { machineKinds } from "../workflow/options.ts";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<

@@ -5,28 +5,28 @@
  * the object, and then for the reply. So a message can be started, called, delayed and deduplicated like every run, and
  * its key is the idempotency key.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { storedInput } from "../values/stored/json.js";
-import type { Raw, StoredInput, RunHeaders } from "../../runs/format/run.js";
-import { intercept } from "../values/intercept.js";
-import { unknownHandlerText } from "../../runs/format/pauses.js";
-import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
-import { checkWorkflowName, runIdOf, type DefinitionRef } from "../values/reference.js";
-import { currentBody, inBody } from "../workflow/replay/body.js";
-import { checkOptions, type KindsOf } from "../values/options.js";
-import { storedHeaders } from "../values/start.js";
-import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
-import { isErrorOfLanguage, isOutcome } from "../workflow/replay/thrown.js";
-import type { LoopContext, RunContext } from "../workflow/context.js";
-import { define, type MigrationValues, type Definition } from "../workflow/definition.js";
-import { unlessClosed } from "../workflow/operations/effects.js";
-import { extended, type OwnContext } from "../workflow/replay/instance.js";
-import { objectKinds } from "../workflow/options.js";
-import { messageKeySeed } from "../../runs/format/random.js";
-import { takeKeysOfMessage } from "../workflow/operations/message-keys.js";
-import { wrapping } from "../workflow/guard/wrapping.js";
-import type { Message } from "../../runs/format/message.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import { Failure, isSlctError, SlctError } from "../values/errors.ts";
+import { storedInput } from "../values/stored/json.ts";
+import type { Raw, StoredInput, RunHeaders } from "../../runs/format/run.ts";
+import { intercept } from "../values/intercept.ts";
+import { unknownHandlerText } from "../../runs/format/pauses.ts";
+import { inboxChannel, messageName, ownerOf } from "../../protocol/names.ts";
+import { checkWorkflowName, runIdOf, type DefinitionRef } from "../values/reference.ts";
+import { currentBody, inBody } from "../workflow/replay/body.ts";
+import { checkOptions, type KindsOf } from "../values/options.ts";
+import { storedHeaders } from "../values/start.ts";
+import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.ts";
+import { isErrorOfLanguage, isOutcome } from "../workflow/replay/thrown.ts";
+import type { LoopContext, RunContext } from "../workflow/context.ts";
+import { define, type MigrationValues, type Definition } from "../workflow/definition.ts";
+import { unlessClosed } from "../workflow/operations/effects.ts";
+import { extended, type OwnContext } from "../workflow/replay/instance.ts";
+import { objectKinds } from "../workflow/options.ts";
+import { messageKeySeed } from "../../runs/format/random.ts";
+import { takeKeysOfMessage } from "../workflow/operations/message-keys.ts";
+import { wrapping } from "../workflow/guard/wrapping.ts";
+import type { Message } from "../../runs/format/message.ts";
 
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends RunContext {

@@ -4,11 +4,11 @@
  * Each handler is a workflow called `service.handler`, so it is durable and can be started, called, delayed and
  * deduplicated.
  */
-import { checkWorkflowName } from "../values/reference.js";
-import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.js";
-import type { RunContext } from "../workflow/context.js";
-import { define, type Definition, type DefinitionOptions } from "../workflow/definition.js";
-import { wrapping } from "../workflow/guard/wrapping.js";
+import { checkWorkflowName } from "../values/reference.ts";
+import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.ts";
+import type { RunContext } from "../workflow/context.ts";
+import { define, type Definition, type DefinitionOptions } from "../workflow/definition.ts";
+import { wrapping } from "../workflow/guard/wrapping.ts";
 
 /** A function of a service. */
 export type ServiceHandler = ((p: RunContext, input: never) => unknown) & Accepting;

@@ -1,18 +1,18 @@
 /**
  * Starts the run of a window. A window can outlive a deployment, so it stores the target for which it collects.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { partOf } from "../../protocol/frozen/names.js";
-import { runId } from "../../protocol/names.js";
-import type { RunHeaders } from "../../runs/format/run.js";
-import type { RunContext } from "../workflow/context.js";
-import type { OwnContext } from "../workflow/replay/instance.js";
-import { isLimit } from "../values/duration.js";
-import { Failure, writeError } from "../values/errors.js";
-import { isRecord } from "../values/options.js";
-import type { DefinitionRef } from "../values/reference.js";
-import { external, type MessageRef } from "../values/start.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { partOf } from "../../protocol/frozen/names.ts";
+import { runId } from "../../protocol/names.ts";
+import type { RunHeaders } from "../../runs/format/run.ts";
+import type { RunContext } from "../workflow/context.ts";
+import type { OwnContext } from "../workflow/replay/instance.ts";
+import { isLimit } from "../values/duration.ts";
+import { Failure, writeError } from "../values/errors.ts";
+import { isRecord } from "../values/options.ts";
+import type { DefinitionRef } from "../values/reference.ts";
+import { external, type MessageRef } from "../values/start.ts";
 
 export type Target = DefinitionRef<never, unknown>;
 

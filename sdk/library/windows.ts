@@ -4,22 +4,22 @@
  * A key is a run that senders start and tell. The commit that ends a window starts its run. The key's run ends on `p.idle`,
  * so only with an empty inbox. Why that loses nothing: docs/decisions/040-start-and-tell.md.
  */
-import type { ResultOut } from "../../protocol/http/responses.js";
-import { eventInbox } from "../../protocol/names.js";
-import { storedSignalOf } from "../../runs/format/run.js";
-import type { StartAndTellOptions } from "../client.js";
-import type { WorkflowCalls } from "../client/runs/workflows.js";
-import type { LoopContext, LoopDone, RunContext } from "../workflow/context.js";
-import { define, type Definition } from "../workflow/definition.js";
-import type { OwnContext } from "../workflow/replay/instance.js";
-import type { Case } from "../values/cases.js";
-import { durationMs, isLimit, type Duration } from "../values/duration.js";
-import { SlctError } from "../values/errors.js";
-import { isKeptReference } from "../values/stored/json.js";
-import { checkOptions, kind, required, timeLimit, type KindsOf } from "../values/options.js";
-import type { DefinitionRef } from "../values/reference.js";
-import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
-import type { Sender, StoredTarget, Target } from "./window-runs.js";
+import type { ResultOut } from "../../protocol/http/responses.ts";
+import { eventInbox } from "../../protocol/names.ts";
+import { storedSignalOf } from "../../runs/format/run.ts";
+import type { StartAndTellOptions } from "../client.ts";
+import type { WorkflowCalls } from "../client/runs/workflows.ts";
+import type { LoopContext, LoopDone, RunContext } from "../workflow/context.ts";
+import { define, type Definition } from "../workflow/definition.ts";
+import type { OwnContext } from "../workflow/replay/instance.ts";
+import type { Case } from "../values/cases.ts";
+import { durationMs, isLimit, type Duration } from "../values/duration.ts";
+import { SlctError } from "../values/errors.ts";
+import { isKeptReference } from "../values/stored/json.ts";
+import { checkOptions, kind, required, timeLimit, type KindsOf } from "../values/options.ts";
+import type { DefinitionRef } from "../values/reference.ts";
+import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.ts";
+import type { Sender, StoredTarget, Target } from "./window-runs.ts";
 
 /** When the window of a {@link debounce} ends. */
 export interface DebounceOptions {

@@ -4,8 +4,8 @@
  * A poll waits for work, so it cannot tell a silent network from a quiet service. A probe can, because a node responds
  * to it at once.
  */
-import type { Asker, Core } from "./core.js";
-import type { Call, Outcome, RequestId } from "./types.js";
+import type { Asker, Core } from "./core.ts";
+import type { Call, Outcome, RequestId } from "./types.ts";
 
 /** The timeout of a probe. A node that restarts is back sooner than this, so that causes no report. */
 const probeMsMax = 1500;

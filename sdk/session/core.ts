@@ -1,9 +1,9 @@
 /**
  * What all parts of a session share: the time, the requests under way, the slots, and the effects for the driver.
  */
-import { isSlctError } from "../values/errors.js";
-import type { WorkerHistory } from "./worker-history.js";
-import type { Call, Effect, Delivery, Outcome, Report, RequestId, Settings } from "./types.js";
+import { isSlctError } from "../values/errors.ts";
+import type { WorkerHistory } from "./worker-history.ts";
+import type { Call, Effect, Delivery, Outcome, Report, RequestId, Settings } from "./types.ts";
 
 /** The part of the session that waits for the response of a request. */
 export interface Asker {

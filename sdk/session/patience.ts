@@ -1,7 +1,7 @@
 /**
  * After which errors a worker keeps the results of its steps and tries their commit again, and how long it waits.
  */
-import { isLasting, isSlctError } from "../values/errors.js";
+import { isLasting, isSlctError } from "../values/errors.ts";
 
 /** With these statuses, the service says that a commit does not fit the state of its run. */
 const aboutRun: ReadonlySet<number> = new Set([404, 409, 412]);

@@ -2,11 +2,11 @@
  * What a worker notes when it releases a run because of an error. The note goes into the details of the lease, so that
  * nodes can show it at once, even with a codec, and the next worker gets it. The next final commit removes it.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { Returned } from "../../runs/format/run.js";
-import { shortened } from "../../runs/format/values/shorten.js";
-import { isSlctError, SlctError, writeError } from "../values/errors.js";
-import { wellFormed } from "../values/excerpt.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Returned } from "../../runs/format/run.ts";
+import { shortened } from "../../runs/format/values/shorten.ts";
+import { isSlctError, SlctError, writeError } from "../values/errors.ts";
+import { wellFormed } from "../values/excerpt.ts";
 
 export interface Leaving {
   readonly error: unknown;

@@ -2,7 +2,7 @@
  * What a program learns from its runs, also across sessions: which steps are quick, which ones follow a wait, and how
  * long a run that it could not use should wait before it is offered again.
  */
-import { hashOf } from "../../protocol/frozen/fingerprint.js";
+import { hashOf } from "../../protocol/frozen/fingerprint.ts";
 
 /**
  * The delays with which a run is released. The first is `firstMs`. Then `short` delays below `secondMs` follow, and

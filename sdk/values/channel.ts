@@ -4,11 +4,11 @@
  * A schema comes from any library that implements Standard Schema version 1 (https://standardschema.dev), such as zod,
  * valibot or arktype. The SDK depends on none of them.
  */
-import { withDateStrings } from "../../migrations/runs/values.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { SlctError } from "./errors.js";
-import { copyOf, restore } from "./stored/json.js";
-import type { Stored } from "../../runs/format/run.js";
+import { withDateStrings } from "../../migrations/runs/values.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { SlctError } from "./errors.ts";
+import { copyOf, restore } from "./stored/json.ts";
+import type { Stored } from "../../runs/format/run.ts";
 
 /**
  * The interface of schemas from zod, valibot, arktype and others: https://standardschema.dev, version 1. `Out` is the

@@ -2,7 +2,7 @@
  * Optional cases and lists of cases. They become plain cases before a select begins, so the journal and the service
  * never see them.
  */
-import type { Case, Cases, ComputedCases } from "./cases.js";
+import type { Case, Cases, ComputedCases } from "./cases.ts";
 
 /** The fields that name the case that has fired. */
 interface Name {

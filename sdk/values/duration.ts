@@ -1,5 +1,5 @@
 /** Durations of the SDK: a number is milliseconds, and a string is read as the API reads it. */
-import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
+import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.ts";
 
 /** Milliseconds, or a number with a unit, or several: ms, s, m, h, d, w, or the word. */
 export type Duration = number | string;

@@ -4,13 +4,13 @@
  *
  * Both can be stored and sent: see {@link writeError} and {@link readError}.
  */
-import { present } from "../../protocol/frozen/present.js";
-import type { Json, ProblemOut } from "../../protocol/http/responses.js";
-import { errorClasses } from "./stored/classes.js";
-import { readDetails, writeDetails } from "./stored/details.js";
-import { Excerpt, wellFormed } from "./excerpt.js";
-import type { Fields, WrittenError } from "../../runs/format/run.js";
-import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../runs/format/values/trace.js";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json, ProblemOut } from "../../protocol/http/responses.ts";
+import { errorClasses } from "./stored/classes.ts";
+import { readDetails, writeDetails } from "./stored/details.ts";
+import { Excerpt, wellFormed } from "./excerpt.ts";
+import type { Fields, WrittenError } from "../../runs/format/run.ts";
+import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../runs/format/values/trace.ts";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/reference/errors.md). */
 export type SlctErrorCode =

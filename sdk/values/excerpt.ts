@@ -4,8 +4,8 @@
  * The short form leaves out functions, deep objects and long strings. So records stay small, and the service accepts
  * them.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import type { Fields } from "../../runs/format/run.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { Fields } from "../../runs/format/run.ts";
 
 /** All names and values of one excerpt may have this many characters together. */
 const charsMax = 4096;

@@ -3,10 +3,10 @@
  *
  * This file may read source maps from the disk, so the pure parts of the SDK get such errors from their drivers.
  */
-import type { WrittenError } from "../../runs/format/run.js";
-import type { Trace } from "../../runs/format/values/trace.js";
-import { hideSecrets, isOwnClass, receivedTrace, writeError } from "./errors.js";
-import { originOf, pathOf, type Position } from "./source-maps.js";
+import type { WrittenError } from "../../runs/format/run.ts";
+import type { Trace } from "../../runs/format/values/trace.ts";
+import { hideSecrets, isOwnClass, receivedTrace, writeError } from "./errors.ts";
+import { originOf, pathOf, type Position } from "./source-maps.ts";
 
 interface Frame extends Position {
   /** The function, if it has a name. */

@@ -1,7 +1,7 @@
 /**
  * Interceptors of a client, and how all interceptors are chained.
  */
-import type { RunHeaders } from "../../runs/format/run.js";
+import type { RunHeaders } from "../../runs/format/run.ts";
 
 /** Runs around a call. `next` makes the call. What the hook returns or throws is the outcome. */
 export type Hook<Call> = (call: Call, next: () => Promise<unknown>) => unknown;

@@ -3,9 +3,9 @@
  *
  * A message repeats a string only if it should be a duration or one of some words, so messages never have a secret.
  */
-import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
-import { nearest } from "../../protocol/near.js";
-import { SlctError } from "./errors.js";
+import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.ts";
+import { nearest } from "../../protocol/near.ts";
+import { SlctError } from "./errors.ts";
 
 /** What the value of an option must be. */
 export interface Kind {

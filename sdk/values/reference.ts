@@ -1,11 +1,11 @@
 /**
  * What callers know of a workflow: its name, its version, the IDs of its runs, and the types of its input and result.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import type { StandardSchema } from "./channel.js";
-import type { Duration } from "./duration.js";
-import { idBytesMax, isWorkflowName, runId } from "../../protocol/names.js";
-import { SlctError } from "./errors.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { StandardSchema } from "./channel.ts";
+import type { Duration } from "./duration.ts";
+import { idBytesMax, isWorkflowName, runId } from "../../protocol/names.ts";
+import { SlctError } from "./errors.ts";
 
 /** Identifies a workflow to those who start or call it. `Input` and `Output` exist only as types. */
 export interface DefinitionRef<Input, Output> {

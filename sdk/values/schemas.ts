@@ -2,10 +2,10 @@
  * Applies a schema to the input of a run, to a message, or to the result of an activity. A schema may convert, so it
  * is applied exactly once: every sender gives its input, and its output is stored.
  */
-import type { Raw } from "../../runs/format/run.js";
-import { checked, type Checked, type StandardSchema } from "./channel.js";
-import { SlctError } from "./errors.js";
-import { storeResult, unparsed } from "./stored/json.js";
+import type { Raw } from "../../runs/format/run.ts";
+import { checked, type Checked, type StandardSchema } from "./channel.ts";
+import { SlctError } from "./errors.ts";
+import { storeResult, unparsed } from "./stored/json.ts";
 
 /**
  * Gives the output of the schema. If a second application would change that again, as from euros to cents, the compiler

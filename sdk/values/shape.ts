@@ -1,12 +1,12 @@
 /**
  * What a workflow declares for its callers: signals, requests and variables, each with a schema.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import type { Rejection } from "../../runs/format/ask.js";
-import type { StandardSchema } from "./channel.js";
-import { readError, SlctError } from "./errors.js";
-import type { DefinitionRef } from "./reference.js";
-import type { Topic } from "./topics.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { Rejection } from "../../runs/format/ask.ts";
+import type { StandardSchema } from "./channel.ts";
+import { readError, SlctError } from "./errors.ts";
+import type { DefinitionRef } from "./reference.ts";
+import type { Topic } from "./topics.ts";
 
 /** The schema of each signal, by its name. */
 export type Signals = { readonly [name: string]: StandardSchema };

@@ -1,13 +1,13 @@
 /**
  * The case of a select that gets a permit of several limits, all or none.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import { labelOfCase } from "../../runs/format/operation.js";
-import type { NeedBody } from "../../protocol/http/requests.js";
-import { placeName, readPlaceName } from "../../runs/format/run.js";
-import type { Case } from "./cases.js";
-import { SlctError } from "./errors.js";
-import { either, kind, problemsOf, required, text, whole, type KindsOf } from "./options.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import { labelOfCase } from "../../runs/format/operation.ts";
+import type { NeedBody } from "../../protocol/http/requests.ts";
+import { placeName, readPlaceName } from "../../runs/format/run.ts";
+import type { Case } from "./cases.ts";
+import { SlctError } from "./errors.ts";
+import { either, kind, problemsOf, required, text, whole, type KindsOf } from "./options.ts";
 
 /** What a take needs of one limit. */
 export interface Need {

@@ -1,10 +1,10 @@
 /** Names of inboxes and streams, and the select that delivers a signal, as clients and workflows use them. */
-import type { Json } from "../../protocol/http/responses.js";
-import { statusIn } from "../../runs/format/end.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { recv, sending } from "./cases.js";
-import { nameOf, type Channel } from "./channel.js";
-import { SlctError } from "./errors.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import { statusIn } from "../../runs/format/end.ts";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import { recv, sending } from "./cases.ts";
+import { nameOf, type Channel } from "./channel.ts";
+import { SlctError } from "./errors.ts";
 
 /** The name of an inbox or a stream. `channel<T>(name, schema)` gives both sides its type. */
 export type Topic<In, Out = In> = Channel<In, Out> | string;

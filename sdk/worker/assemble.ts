@@ -1,14 +1,14 @@
 /**
  * Puts the parts of a worker that polls together. It sends no poll before its driver gets `start`.
  */
-import type { Client } from "../client.js";
-import type { Settings } from "../session/types.js";
-import { startDeclaring, type Declaring } from "./declarations.js";
-import { Driver, type DriverHooks } from "./driver.js";
-import { startMoving } from "./delivery/waiting-offers.js";
-import type { WorkerOptions } from "./options.js";
-import { serviceOf, type SessionRequests } from "./requests.js";
-import { Runtime, type RuntimeOptions } from "./runtime.js";
+import type { Client } from "../client.ts";
+import type { Settings } from "../session/types.ts";
+import { startDeclaring, type Declaring } from "./declarations.ts";
+import { Driver, type DriverHooks } from "./driver.ts";
+import { startMoving } from "./delivery/waiting-offers.ts";
+import type { WorkerOptions } from "./options.ts";
+import { serviceOf, type SessionRequests } from "./requests.ts";
+import { Runtime, type RuntimeOptions } from "./runtime.ts";
 
 export interface Identity extends Pick<Settings, "hasOwnName"> {
   /** The name under which the worker holds runs. Default: the name of the client. */

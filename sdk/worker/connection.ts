@@ -1,10 +1,10 @@
 /**
  * The client through which a worker or a handler reaches the service.
  */
-import { present } from "../../protocol/frozen/present.js";
-import { createClient, type Client, type ClientInterceptor, type ClientOptions } from "../client.js";
-import { ownRequest } from "../values/intercept.js";
-import { randomHex, workerHeader } from "../client/http/request.js";
+import { present } from "../../protocol/frozen/present.ts";
+import { createClient, type Client, type ClientInterceptor, type ClientOptions } from "../client.ts";
+import { ownRequest } from "../values/intercept.ts";
+import { randomHex, workerHeader } from "../client/http/request.ts";
 
 /** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */
 export interface Connection extends Partial<

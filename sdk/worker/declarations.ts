@@ -1,22 +1,22 @@
 /**
  * Tells the cluster the timeouts, priorities and limits of this program's workflows and activities.
  */
-import type { Codec } from "../values/codecs/codec.js";
-import { isOfScheduler } from "../values/codecs/encoded-values.js";
-import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
-import type { NamedLimit } from "../../protocol/definitions.js";
-import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
-import type { Client } from "../client.js";
-import { accessOf, restoreOf } from "../client/runs/access.js";
-import type { Clock } from "../client/clock.js";
-import { declareDefinitions, definitionsOfType } from "../client/runs/limits.js";
-import type { CallOptions } from "../client/http/request.js";
-import type { Implementation } from "../library/activity.js";
-import type { AnyDefinition } from "../workflow/definition.js";
-import { isSlctError } from "../values/errors.js";
-import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
-import { optionsOf } from "../values/start.js";
-import type { Runnable } from "./registry.js";
+import type { Codec } from "../values/codecs/codec.ts";
+import { isOfScheduler } from "../values/codecs/encoded-values.ts";
+import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.ts";
+import type { NamedLimit } from "../../protocol/definitions.ts";
+import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.ts";
+import type { Client } from "../client.ts";
+import { accessOf, restoreOf } from "../client/runs/access.ts";
+import type { Clock } from "../client/clock.ts";
+import { declareDefinitions, definitionsOfType } from "../client/runs/limits.ts";
+import type { CallOptions } from "../client/http/request.ts";
+import type { Implementation } from "../library/activity.ts";
+import type { AnyDefinition } from "../workflow/definition.ts";
+import { isSlctError } from "../values/errors.ts";
+import { ownRequest, type ClientInterceptor } from "../values/intercept.ts";
+import { optionsOf } from "../values/start.ts";
+import type { Runnable } from "./registry.ts";
 
 type Warn = (message: string) => void;
 type Named = Pick<DefinitionOut, "Type" | "Version" | "Activity">;

@@ -1,14 +1,14 @@
 /**
  * The options of a worker that polls: their defaults, and their check.
  */
-import { codecKind, transportKinds } from "../client/checks.js";
-import { systemClock } from "../client/clock.js";
-import { durationMs, limitMs, type Duration } from "../values/duration.js";
-import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../values/options.js";
-import { oneOf, record, text, timeLimit, checkOptions, type Kinds, type KindsOf } from "../values/options.js";
-import type { Settings } from "../session/types.js";
-import type { Connection } from "./connection.js";
-import type { RuntimeOptions } from "./runtime.js";
+import { codecKind, transportKinds } from "../client/checks.ts";
+import { systemClock } from "../client/clock.ts";
+import { durationMs, limitMs, type Duration } from "../values/duration.ts";
+import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../values/options.ts";
+import { oneOf, record, text, timeLimit, checkOptions, type Kinds, type KindsOf } from "../values/options.ts";
+import type { Settings } from "../session/types.ts";
+import type { Connection } from "./connection.ts";
+import type { RuntimeOptions } from "./runtime.ts";
 
 /** Options of a worker. */
 export interface WorkerOptions extends RuntimeOptions, Connection {

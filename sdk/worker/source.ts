@@ -4,10 +4,10 @@
 import { parse } from "acorn";
 import { analyze } from "eslint-scope";
 import type { Program } from "estree";
-import { refuseAny } from "../values/options.js";
-import { lostChanges } from "../workflow/guard/lost-changes.js";
-import { unwrapped } from "../workflow/guard/wrapping.js";
-import type { Runnable } from "./registry.js";
+import { refuseAny } from "../values/options.ts";
+import { lostChanges } from "../workflow/guard/lost-changes.ts";
+import { unwrapped } from "../workflow/guard/wrapping.ts";
+import type { Runnable } from "./registry.ts";
 
 /** The findings are kept for each function, because a program may make a worker or a handler for each request. */
 const found = new WeakMap<object, readonly string[]>();

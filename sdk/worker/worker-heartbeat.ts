@@ -5,10 +5,10 @@
  * stops when the program crashes or freezes. A runtime without worker threads sends no heartbeats, and leases then last
  * for their whole time.
  */
-import type { Client } from "../client.js";
-import { systemClock } from "../client/clock.js";
-import { workerHeader } from "../client/http/request.js";
-import { onMove, targetOf, type Target } from "../client/http/target.js";
+import type { Client } from "../client.ts";
+import { systemClock } from "../client/clock.ts";
+import { workerHeader } from "../client/http/request.ts";
+import { onMove, targetOf, type Target } from "../client/http/target.ts";
 
 export interface WorkerHeartbeat {
   /** Resolves when the service knows the worker, or after a short time. */

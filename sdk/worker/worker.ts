@@ -1,13 +1,13 @@
 /**
  * A worker: a session that polls, with its driver, its name and its heartbeats.
  */
-import { assemble, type Identity } from "./assemble.js";
-import { clientOf, uniqueName } from "./connection.js";
-import type { Measured } from "./telemetry/metrics.js";
-import { settingsOf, type WorkerOptions } from "./options.js";
-import { stopAtSignals } from "./stop-signals.js";
-import { startWorkerHeartbeat, type WorkerHeartbeat } from "./worker-heartbeat.js";
-import type { Runtime } from "./runtime.js";
+import { assemble, type Identity } from "./assemble.ts";
+import { clientOf, uniqueName } from "./connection.ts";
+import type { Measured } from "./telemetry/metrics.ts";
+import { settingsOf, type WorkerOptions } from "./options.ts";
+import { stopAtSignals } from "./stop-signals.ts";
+import { startWorkerHeartbeat, type WorkerHeartbeat } from "./worker-heartbeat.ts";
+import type { Runtime } from "./runtime.ts";
 
 /** A running worker. Made by {@link worker}. */
 export interface Worker {

@@ -1,14 +1,14 @@
 /**
  * Handlers with a schema for their input. values/schemas.ts applies it.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import { inEitherView, type Checked, type StandardSchema } from "../values/channel.js";
-import { Failure, isSlctError } from "../values/errors.js";
-import { inRun, storedInput } from "../values/stored/json.js";
-import { applySchema } from "../values/schemas.js";
-import { hashIfReplaced, type WithInput } from "../../runs/format/values/input-hash.js";
-import type { Raw, StoredInput } from "../../runs/format/run.js";
-import { wrapping } from "./guard/wrapping.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import { inEitherView, type Checked, type StandardSchema } from "../values/channel.ts";
+import { Failure, isSlctError } from "../values/errors.ts";
+import { inRun, storedInput } from "../values/stored/json.ts";
+import { applySchema } from "../values/schemas.ts";
+import { hashIfReplaced, type WithInput } from "../../runs/format/values/input-hash.ts";
+import type { Raw, StoredInput } from "../../runs/format/run.ts";
+import { wrapping } from "./guard/wrapping.ts";
 
 /** What the caller of a handler gives. */
 export type HandlerInput<H> = H extends { readonly "~given": (given: infer Given) => void }

@@ -4,21 +4,21 @@
  * Receives, sends, timers and promises are cases. They do nothing until they are awaited, or given to `p.select`
  * together with others.
  */
-import type { Restored } from "../values/stored/classes.js";
-import type { StepLimits } from "./steps/limits.js";
-import type { Json } from "../../protocol/http/responses.js";
-import type { Case, CaseOptions, ComputedCases, Fired, Received, Selected, Sent } from "../values/cases.js";
-import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
-import type { Duration } from "../values/duration.js";
-import type { Failure } from "../values/errors.js";
-import type { Need, Place, Taken } from "../values/take.js";
-import type { Topic } from "../values/topics.js";
-import type { RunHeaders, StepNotes } from "../../runs/format/run.js";
-import type { DefinitionRef } from "../values/reference.js";
-import type { Shape, Untyped, WorkflowRef } from "../values/shape.js";
-import type { RunOptions } from "../values/start.js";
-import type * as web from "../values/web.js";
-import type { Log } from "./log.js";
+import type { Restored } from "../values/stored/classes.ts";
+import type { StepLimits } from "./steps/limits.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import type { Case, CaseOptions, ComputedCases, Fired, Received, Selected, Sent } from "../values/cases.ts";
+import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.ts";
+import type { Duration } from "../values/duration.ts";
+import type { Failure } from "../values/errors.ts";
+import type { Need, Place, Taken } from "../values/take.ts";
+import type { Topic } from "../values/topics.ts";
+import type { RunHeaders, StepNotes } from "../../runs/format/run.ts";
+import type { DefinitionRef } from "../values/reference.ts";
+import type { Shape, Untyped, WorkflowRef } from "../values/shape.ts";
+import type { RunOptions } from "../values/start.ts";
+import type * as web from "../values/web.ts";
+import type { Log } from "./log.ts";
 
 /** A value that can be awaited like a promise. It does nothing until it is awaited. */
 export interface Awaitable<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {}

@@ -1,19 +1,19 @@
 /**
  * The definition of a workflow: a name, a version, and an async function.
  */
-import type { StoredData, TaskInput } from "../../runs/format/run.js";
-import type { Arrival } from "../../runs/rules/take-limits.js";
-import type * as web from "../values/web.js";
-import type { StandardSchema } from "../values/channel.js";
-import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
-import { checkOptions, type KindsOf } from "../values/options.js";
-import type { Requests, Signals } from "../values/shape.js";
-import type { Accepting } from "./accepts.js";
-import type { RunContext } from "./context.js";
-import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
-import { definitionKinds } from "./options.js";
+import type { StoredData, TaskInput } from "../../runs/format/run.ts";
+import type { Arrival } from "../../runs/rules/take-limits.ts";
+import type * as web from "../values/web.ts";
+import type { StandardSchema } from "../values/channel.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { checkWorkflowName, type DefinitionRef } from "../values/reference.ts";
+import { checkOptions, type KindsOf } from "../values/options.ts";
+import type { Requests, Signals } from "../values/shape.ts";
+import type { Accepting } from "./accepts.ts";
+import type { RunContext } from "./context.ts";
+import { limitsOf, type Limits, type LimitsOf } from "./limits.ts";
+import { definitionKinds } from "./options.ts";
 
 /** The version of a workflow, how it takes over the runs of earlier versions, and its limits. */
 export interface DefinitionOptions<Input>

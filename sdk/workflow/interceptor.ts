@@ -1,9 +1,9 @@
 /**
  * Hooks around what a worker runs.
  */
-import type { ClientInterceptor, Hook } from "../values/intercept.js";
-import type { RunHeaders } from "../../runs/format/run.js";
-import type { RunContext, StepContext } from "./context.js";
+import type { ClientInterceptor, Hook } from "../values/intercept.ts";
+import type { RunHeaders } from "../../runs/format/run.ts";
+import type { RunContext, StepContext } from "./context.ts";
 
 /** What all hooks of a worker get. */
 export interface Intercepted {

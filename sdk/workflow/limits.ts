@@ -2,13 +2,13 @@
  * The limits of workflows and activities that hold across all workers, as definitions declare them. The engine enforces
  * them.
  */
-import type { Json } from "../../protocol/http/responses.js";
-import { keyText, mistakeIn, namedLimits, needOf, partIn } from "../../protocol/definitions.js";
-import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.js";
-import type { RunNeed } from "../../protocol/http/requests.js";
-import { boundText, ruleId, type Bound, type LimitKind, type LimitName } from "../../protocol/frozen/limits.js";
-import { limitKinds, parseBound } from "../../protocol/limits.js";
-import { shown } from "../values/options.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import { keyText, mistakeIn, namedLimits, needOf, partIn } from "../../protocol/definitions.ts";
+import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.ts";
+import type { RunNeed } from "../../protocol/http/requests.ts";
+import { boundText, ruleId, type Bound, type LimitKind, type LimitName } from "../../protocol/frozen/limits.ts";
+import { limitKinds, parseBound } from "../../protocol/limits.ts";
+import { shown } from "../values/options.ts";
 
 /** A limit with options. */
 export interface Keyed<Input, Limit> {

@@ -1,14 +1,14 @@
 /**
  * The kinds of the options that definitions and workflow code give. values/options.ts checks them.
  */
-import { ambiguityOfRate } from "../../protocol/duration.js";
-import type { LimitKind } from "../../protocol/frozen/limits.js";
-import { parseBound } from "../../protocol/limits.js";
-import { runKinds } from "../values/start.js";
-import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
-import { flag, isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
-import type { Kind, KindsOf } from "../values/options.js";
-import type { NotedStepOptions, RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
+import { ambiguityOfRate } from "../../protocol/duration.ts";
+import type { LimitKind } from "../../protocol/frozen/limits.ts";
+import { parseBound } from "../../protocol/limits.ts";
+import { runKinds } from "../values/start.ts";
+import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.ts";
+import { flag, isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.ts";
+import type { Kind, KindsOf } from "../values/options.ts";
+import type { NotedStepOptions, RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.ts";
 
 const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));
 const keep = oneOf("timeline", "result");

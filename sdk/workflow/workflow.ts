@@ -1,18 +1,18 @@
 /**
  * `workflow()`: a definition that declares its signals, requests and variables, and the `p` that knows their types.
  */
-import { isLabelName, markLabel } from "../../protocol/labels.js";
-import { partBytesMax, partOf } from "../../protocol/frozen/names.js";
-import type { Channel, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
-import { SlctError } from "../values/errors.js";
-import { checkWorkflowName } from "../values/reference.js";
-import type { Requests, Shape, Signals, Untyped, WorkflowRef } from "../values/shape.js";
-import { refOf } from "../values/start.js";
-import type { Accepts } from "./accepts.js";
-import type { Incoming, LoopContext, LoopDone, RunContext, Requested } from "./context.js";
-import type { MapOptions, Running, ScopeOptions } from "./context.js";
-import { define, type DefinitionOptions, type Definition } from "./definition.js";
-import { workflowKinds } from "./options.js";
+import { isLabelName, markLabel } from "../../protocol/labels.ts";
+import { partBytesMax, partOf } from "../../protocol/frozen/names.ts";
+import type { Channel, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.ts";
+import { SlctError } from "../values/errors.ts";
+import { checkWorkflowName } from "../values/reference.ts";
+import type { Requests, Shape, Signals, Untyped, WorkflowRef } from "../values/shape.ts";
+import { refOf } from "../values/start.ts";
+import type { Accepts } from "./accepts.ts";
+import type { Incoming, LoopContext, LoopDone, RunContext, Requested } from "./context.ts";
+import type { MapOptions, Running, ScopeOptions } from "./context.ts";
+import { define, type DefinitionOptions, type Definition } from "./definition.ts";
+import { workflowKinds } from "./options.ts";
 
 /** The `p` of a workflow. It accepts only the signals, requests and variables that the workflow declares. */
 export interface WorkflowContext<D extends Shape = Shape> extends RunContext {

@@ -5,9 +5,9 @@
  * So each waiter with a rank also has a row, whose key sorts like the queue. The engine keeps the keys of all rows in
  * memory, and finds a place in O(log n).
  */
-import { keys, pad, padPriority } from "../keys.js";
-import type { Treap } from "../leases/pending.js";
-import type { Waiter } from "../types.js";
+import { keys, pad, padPriority } from "../keys.ts";
+import type { Treap } from "../leases/pending.ts";
+import type { Waiter } from "../types.ts";
 
 /** The part of a transaction (txn.ts) that lines use. */
 export interface LineTxn {

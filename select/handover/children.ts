@@ -4,12 +4,12 @@
  * Only the code knows whether the interruption reaches a call. So the children wait until a commit has seen the
  * interruption. That commit also cancels the children that the code has stopped.
  */
-import { cancelSelect, resultOwner } from "../../protocol/frozen/names.js";
-import { openChan } from "../channels/chan.js";
-import { openState, peekState, type Draft, type OpenState } from "../states/draft.js";
-import type { Txn } from "../txn.js";
-import type { StateId } from "../types.js";
-import { isEvent, isRunOfApi } from "./offers.js";
+import { cancelSelect, resultOwner } from "../../protocol/frozen/names.ts";
+import { openChan } from "../channels/chan.ts";
+import { openState, peekState, type Draft, type OpenState } from "../states/draft.ts";
+import type { Txn } from "../txn.ts";
+import type { StateId } from "../types.ts";
+import { isEvent, isRunOfApi } from "./offers.ts";
 
 /** Whether the run is cancelled or has timed out and its code has not handled that, or whether that is true of a caller. */
 export function isInterrupted({ heldBy, selects }: OpenState): boolean {

@@ -11,14 +11,14 @@ import {
   endChannel,
   isSharedChannel,
   resultChannel,
-} from "../../protocol/frozen/names.js";
-import { present } from "../../protocol/frozen/present.js";
-import { findWaiter, openChan } from "../channels/chan.js";
-import { keys } from "../keys.js";
-import { isParked, withdrawSelect, type Party } from "../parking.js";
-import { openState, type Draft, type OpenState } from "../states/draft.js";
-import type { Txn } from "../txn.js";
-import type { Case, CaseSpec, Chan, Offered, Select, SelectId, SelectSpec, Waiter } from "../types.js";
+} from "../../protocol/frozen/names.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { findWaiter, openChan } from "../channels/chan.ts";
+import { keys } from "../keys.ts";
+import { isParked, withdrawSelect, type Party } from "../parking.ts";
+import { openState, type Draft, type OpenState } from "../states/draft.ts";
+import type { Txn } from "../txn.ts";
+import type { Case, CaseSpec, Chan, Offered, Select, SelectId, SelectSpec, Waiter } from "../types.ts";
 
 type ChanCase = Extract<Case, { op: "send" | "recv" }> & { readonly chan: string };
 

@@ -2,15 +2,15 @@
  * A receipt tells a sender who has got its value. The result of the send cannot, because the value may still return and go
  * to another receiver. So the sender names a channel, which the engine closes like a promise.
  */
-import { splitId } from "../../protocol/frozen/names.js";
-import type { Json } from "../../protocol/http/responses.js";
-import { isKnown, openChan } from "../channels/chan.js";
-import { applyClose } from "../channels/commands.js";
-import { rawOf } from "../json.js";
-import type { Txn } from "../txn.js";
-import { plainRequest } from "../types.js";
-import type { ChanId, SelectSpec } from "../types.js";
-import type { Receipt } from "./work.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import type { Json } from "../../protocol/http/responses.ts";
+import { isKnown, openChan } from "../channels/chan.ts";
+import { applyClose } from "../channels/commands.ts";
+import { rawOf } from "../json.ts";
+import type { Txn } from "../txn.ts";
+import { plainRequest } from "../types.ts";
+import type { ChanId, SelectSpec } from "../types.ts";
+import type { Receipt } from "./work.ts";
 
 /** The channels for the receipts of these selects. Their state owns them, so that they are deleted with it. */
 export function receiptsIn(selects: readonly SelectSpec[]): ChanId[] {

@@ -3,18 +3,18 @@
  *
  * It happens after the last possible refusal of the entry. offers.ts explains offers, and values.ts the returns.
  */
-import { present } from "../../protocol/frozen/present.js";
-import { openChan, returnValue, type ChanDraft } from "../channels/chan.js";
-import { isParked } from "../parking.js";
-import { runOffer, serveReceivers } from "../select.js";
-import type { Draft } from "../states/draft.js";
-import { resumeIfDue } from "../states/end.js";
-import type { Steps, Txn } from "../txn.js";
-import type { ChanId, Offered, Result, Select } from "../types.js";
-import { isInterrupted, reviewChildren } from "./children.js";
-import { freeOffers, suspend } from "./offers.js";
-import { settleReceipt } from "./receipts.js";
-import { returnUnshown } from "./values.js";
+import { present } from "../../protocol/frozen/present.ts";
+import { openChan, returnValue, type ChanDraft } from "../channels/chan.ts";
+import { isParked } from "../parking.ts";
+import { runOffer, serveReceivers } from "../select.ts";
+import type { Draft } from "../states/draft.ts";
+import { resumeIfDue } from "../states/end.ts";
+import type { Steps, Txn } from "../txn.ts";
+import type { ChanId, Offered, Result, Select } from "../types.ts";
+import { isInterrupted, reviewChildren } from "./children.ts";
+import { freeOffers, suspend } from "./offers.ts";
+import { settleReceipt } from "./receipts.ts";
+import { returnUnshown } from "./values.ts";
 
 export function needsReview({ now }: Draft): boolean {
   return now.holds !== undefined || now.selects.some(({ offered }) => offered !== undefined);

@@ -1,8 +1,8 @@
 /**
  * The work on handovers that the handlers of an entry note for review.ts. A refusal drops it with the transaction.
  */
-import type { Draft } from "../states/draft.js";
-import type { ChanId, Result, Select, StateId } from "../types.js";
+import type { Draft } from "../states/draft.ts";
+import type { ChanId, Result, Select, StateId } from "../types.ts";
 
 /** What a sender learns: the ID of the receiver, or that of the run that has ended without using the value. */
 export type Receipt = { readonly receipt: ChanId } & ({ readonly receiver: string } | { readonly unreadBy: StateId });

@@ -3,8 +3,8 @@
  * the end of the lease pauses that state. Nobody continues it, so retention removes it like a state that has ended.
  */
 
-import { splitId } from "../../protocol/frozen/names.js";
-import type { State } from "../types.js";
+import { splitId } from "../../protocol/frozen/names.ts";
+import type { State } from "../types.ts";
 
 /** Whether the state is such a holder without a lease. */
 export function isAbandonedHolder({

@@ -2,18 +2,18 @@
  * Commands about leases: take one by ID, extend it (heartbeat), release it, and end it after a failed callback.
  */
 
-import { checkVersion, missing } from "../states/condition.js";
-import { openState, touch, type Draft } from "../states/draft.js";
-import { note } from "../states/history.js";
-import { releaseOffer } from "../limits/offer.js";
-import { revocation } from "../limits/place.js";
-import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
-import { readRestore } from "../restore.js";
-import { isRun } from "../states/run-state.js";
-import { deliveryOf } from "../states/settle.js";
-import type { CommandOf } from "../command.js";
-import type { Txn } from "../txn.js";
-import { accept, refuse, type Handled } from "../outcome.js";
+import { checkVersion, missing } from "../states/condition.ts";
+import { openState, touch, type Draft } from "../states/draft.ts";
+import { note } from "../states/history.ts";
+import { releaseOffer } from "../limits/offer.ts";
+import { revocation } from "../limits/place.ts";
+import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.ts";
+import { readRestore } from "../restore.ts";
+import { isRun } from "../states/run-state.ts";
+import { deliveryOf } from "../states/settle.ts";
+import type { CommandOf } from "../command.ts";
+import type { Txn } from "../txn.ts";
+import { accept, refuse, type Handled } from "../outcome.ts";
 
 export function lockState(txn: Txn, command: CommandOf<"lock">): Handled {
   const draft = openState(txn, command.id);

@@ -5,7 +5,7 @@
  * reads only the heads of the queues for the prefixes of the state's ID.
  */
 
-import type { Demand, Ref, State, StateId } from "../types.js";
+import type { Demand, Ref, State, StateId } from "../types.ts";
 
 /**
  * A poll takes no further state once it has this many bytes of data, because every replica holds the response in

@@ -3,13 +3,13 @@
  * stay pending, and their signals and timers arrive as usual. A lease that has begun continues, and a lease by ID is still
  * granted, because repairs need one.
  */
-import type { CommandOf } from "../command.js";
-import { done, refuse, type Handled } from "../outcome.js";
-import { openState } from "../states/draft.js";
-import { grant } from "../states/settle.js";
-import type { Txn } from "../txn.js";
-import type { View } from "../view.js";
-import type { Hold } from "./pending.js";
+import type { CommandOf } from "../command.ts";
+import { done, refuse, type Handled } from "../outcome.ts";
+import { openState } from "../states/draft.ts";
+import { grant } from "../states/settle.ts";
+import type { Txn } from "../txn.ts";
+import type { View } from "../view.ts";
+import type { Hold } from "./pending.ts";
 
 export const holdsMax = 256;
 

@@ -5,17 +5,17 @@
  * A poll is never refused, so it may change the index of pending states at once.
  */
 
-import { dataOf } from "../states/data.js";
-import { openState, touch, type Draft } from "../states/draft.js";
-import { noteFailure } from "./commands.js";
-import { pollBytesMax } from "./demand.js";
-import { takeLease } from "./lock.js";
-import { parkDemand, withdrawRef } from "./park.js";
-import { deliveryOf } from "../states/settle.js";
-import type { CommandOf } from "../command.js";
-import type { Demand, StateId } from "../types.js";
-import type { Txn } from "../txn.js";
-import { accept, done, type Handled } from "../outcome.js";
+import { dataOf } from "../states/data.ts";
+import { openState, touch, type Draft } from "../states/draft.ts";
+import { noteFailure } from "./commands.ts";
+import { pollBytesMax } from "./demand.ts";
+import { takeLease } from "./lock.ts";
+import { parkDemand, withdrawRef } from "./park.ts";
+import { deliveryOf } from "../states/settle.ts";
+import type { CommandOf } from "../command.ts";
+import type { Demand, StateId } from "../types.ts";
+import type { Txn } from "../txn.ts";
+import { accept, done, type Handled } from "../outcome.ts";
 
 type PollCommand = CommandOf<"demand">;
 

@@ -4,24 +4,24 @@
  * All of this happens after the last possible refusal of the entry, because it changes an index in memory, which a
  * refusal could not restore. README.md explains the terms: pool, ticket, claim, offer and turn.
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Rest } from "../command.js";
-import { openState } from "../states/draft.js";
-import { closeIfOpen } from "../states/end.js";
-import { keys } from "../keys.js";
-import { resolveTake } from "../select.js";
-import { arm } from "../timers/timer.js";
-import type { Steps, Txn } from "../txn.js";
-import type { Need, StateId } from "../types.js";
-import { firstRow, lastRow, listKey, listLimit, nextQueue, type Row } from "./lists.js";
-import { memberOf, removeMember } from "./members.js";
-import { dropEnded, patienceMs, yieldOffer } from "./offer.js";
-import { release, spendLater } from "./place.js";
-import { boundOf, changePool, isExceeded, isStopped, openPool, opensAt, sealPool, type PoolDraft } from "./pool.js";
-import { arrive, currentNeed, makeWay, pass, sendToWorker, stepBack, takerOf, withdrawTicket } from "./ticket.js";
-import { contestAt, nextInTurn, offerBehind, poolsOfStalled, ticketOf } from "./turns.js";
-import { poolId, type PoolId, type Ticket } from "./types.js";
-import type { Taker } from "./work.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { Rest } from "../command.ts";
+import { openState } from "../states/draft.ts";
+import { closeIfOpen } from "../states/end.ts";
+import { keys } from "../keys.ts";
+import { resolveTake } from "../select.ts";
+import { arm } from "../timers/timer.ts";
+import type { Steps, Txn } from "../txn.ts";
+import type { Need, StateId } from "../types.ts";
+import { firstRow, lastRow, listKey, listLimit, nextQueue, type Row } from "./lists.ts";
+import { memberOf, removeMember } from "./members.ts";
+import { dropEnded, patienceMs, yieldOffer } from "./offer.ts";
+import { release, spendLater } from "./place.ts";
+import { boundOf, changePool, isExceeded, isStopped, openPool, opensAt, sealPool, type PoolDraft } from "./pool.ts";
+import { arrive, currentNeed, makeWay, pass, sendToWorker, stepBack, takerOf, withdrawTicket } from "./ticket.ts";
+import { contestAt, nextInTurn, offerBehind, poolsOfStalled, ticketOf } from "./turns.ts";
+import { poolId, type PoolId, type Ticket } from "./types.ts";
+import type { Taker } from "./work.ts";
 
 /** One entry makes at most this many moves, so that it stays short. A deadline of the pool continues the work. */
 export const movesMax = 200;

@@ -4,12 +4,12 @@
  * The engine cannot scan records, so it also keeps the keys in memory. A refusal cannot restore that index. So change a
  * list only when the entry can no longer be refused.
  */
-import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { peekState } from "../states/draft.js";
-import { keys, pad, padPriority } from "../keys.js";
-import type { Txn } from "../txn.js";
-import type { StateId } from "../types.js";
-import type { Member, PoolId, Ticket } from "./types.js";
+import { isOfLimit } from "../../protocol/frozen/limits.ts";
+import { peekState } from "../states/draft.ts";
+import { keys, pad, padPriority } from "../keys.ts";
+import type { Txn } from "../txn.ts";
+import type { StateId } from "../types.ts";
+import type { Member, PoolId, Ticket } from "./types.ts";
 
 /**
  * - `queue`: the takes that wait here, the best first.

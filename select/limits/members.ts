@@ -2,12 +2,12 @@
  * The members of a pool: its holders that have `Evict`, and the takes that wait to replace others. When the pool has
  * too many members, the oldest one is replaced.
  */
-import type { OpenState } from "../states/draft.js";
-import type { Txn } from "../txn.js";
-import type { Place, State } from "../types.js";
-import { addRow, agePosition, listKey, removeRow } from "./lists.js";
-import { changePool } from "./pool.js";
-import type { Member, PoolId } from "./types.js";
+import type { OpenState } from "../states/draft.ts";
+import type { Txn } from "../txn.ts";
+import type { Place, State } from "../types.ts";
+import { addRow, agePosition, listKey, removeRow } from "./lists.ts";
+import { changePool } from "./pool.ts";
+import type { Member, PoolId } from "./types.ts";
 
 export function memberOf({ id, life = 0, arrival }: State | OpenState, { seq }: Place): Member {
   return { state: id, age: arrival ?? life, seq };

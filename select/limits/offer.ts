@@ -12,17 +12,17 @@
  * any → left             workers have refused the run for too long
  * ```
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import { readRuleId } from "../../protocol/frozen/limits.js";
-import { splitId } from "../../protocol/frozen/names.js";
-import { openState, type Draft } from "../states/draft.js";
-import { wholeMs } from "../timers/timer.js";
-import type { Txn } from "../txn.js";
-import type { Offer, StateId, Take } from "../types.js";
-import { addRow, laneKey, positionOf, removeRow } from "./lists.js";
-import { release } from "./place.js";
-import { changePool, openPool } from "./pool.js";
-import { isShared, poolId, type Ticket } from "./types.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { readRuleId } from "../../protocol/frozen/limits.ts";
+import { splitId } from "../../protocol/frozen/names.ts";
+import { openState, type Draft } from "../states/draft.ts";
+import { wholeMs } from "../timers/timer.ts";
+import type { Txn } from "../txn.ts";
+import type { Offer, StateId, Take } from "../types.ts";
+import { addRow, laneKey, positionOf, removeRow } from "./lists.ts";
+import { release } from "./place.ts";
+import { changePool, openPool } from "./pool.ts";
+import { isShared, poolId, type Ticket } from "./types.ts";
 
 /** How long an offer waits for a worker before it yields to runs of other types. */
 export const patienceMs = { min: 5000, max: 600_000 } as const;

@@ -2,10 +2,10 @@
  * Takes in the code of a paused run leave their queues, because the run would keep a place that it cannot use. After a
  * resume they return with the age of the run, so the run keeps its turn.
  */
-import type { Draft } from "../states/draft.js";
-import { keys } from "../keys.js";
-import type { Txn } from "../txn.js";
-import type { Select, Take } from "../types.js";
+import type { Draft } from "../states/draft.ts";
+import { keys } from "../keys.ts";
+import type { Txn } from "../txn.ts";
+import type { Select, Take } from "../types.ts";
 
 /** Workers use this prefix for the places of a take in the code of a run, unlike for the limits of its definition. */
 const placePrefix = "take.";

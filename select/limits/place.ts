@@ -4,16 +4,16 @@
  * A handler only notes in `txn.limits.releases` which places a state loses. admit.ts releases them when the entry can
  * no longer be refused.
  */
-import { endsNow, openState, peekState, touch, type Draft } from "../states/draft.js";
-import { refuse, type Refusal } from "../outcome.js";
-import type { Extras } from "../command.js";
-import { arm, disarm, wholeMs } from "../timers/timer.js";
-import type { Txn } from "../txn.js";
-import type { Place, SelectSpec, StateId } from "../types.js";
-import { addMember, memberOf, removeMember } from "./members.js";
-import { addStart, changePool, isExceeded, isRate, openPool } from "./pool.js";
-import { poolId, shareOf } from "./types.js";
-import type { Fate, LateSpend, Release } from "./work.js";
+import { endsNow, openState, peekState, touch, type Draft } from "../states/draft.ts";
+import { refuse, type Refusal } from "../outcome.ts";
+import type { Extras } from "../command.ts";
+import { arm, disarm, wholeMs } from "../timers/timer.ts";
+import type { Txn } from "../txn.ts";
+import type { Place, SelectSpec, StateId } from "../types.ts";
+import { addMember, memberOf, removeMember } from "./members.ts";
+import { addStart, changePool, isExceeded, isRate, openPool } from "./pool.ts";
+import { poolId, shareOf } from "./types.ts";
+import type { Fate, LateSpend, Release } from "./work.ts";
 
 /** A state's record lists its places, so their number is bounded. A state with this many can begin no further take. */
 export const placesMax = 1024;

@@ -4,13 +4,13 @@
  *
  * A draft copies the value of its limit. So open a draft only when the rest of the entry can no longer change a limit.
  */
-import { present } from "../../protocol/frozen/present.js";
-import { peekState, type DraftTxn } from "../states/draft.js";
-import { dueOf, keys } from "../keys.js";
-import { arm, disarm, wholeMs, type TimerTxn } from "../timers/timer.js";
-import type { Bound, Limit, Need } from "../types.js";
-import { fitsAt, recent, spreadOf, withStart } from "./starts.js";
-import type { Pool, PoolId } from "./types.js";
+import { present } from "../../protocol/frozen/present.ts";
+import { peekState, type DraftTxn } from "../states/draft.ts";
+import { dueOf, keys } from "../keys.ts";
+import { arm, disarm, wholeMs, type TimerTxn } from "../timers/timer.ts";
+import type { Bound, Limit, Need } from "../types.ts";
+import { fitsAt, recent, spreadOf, withStart } from "./starts.ts";
+import type { Pool, PoolId } from "./types.ts";
 
 export type PoolDraft = {
   -readonly [K in keyof Pool]-?: Pool[K] | (object extends Pick<Pool, K> ? undefined : never);

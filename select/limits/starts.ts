@@ -1,8 +1,8 @@
 /**
  * The arithmetic of a limit: how much may pass now, and when more may.
  */
-import type { Bound } from "../types.js";
-import type { Starts } from "./types.js";
+import type { Bound } from "../types.ts";
+import type { Starts } from "./types.ts";
 
 /** A rate with a higher count is spread over parts of its period, so that its runs do not all start at once. */
 const burstMax = 100;

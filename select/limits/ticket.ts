@@ -5,24 +5,24 @@
  *
  * All takes pass their limits in the same order, so two takes never wait for each other's claims (no deadlock).
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import { readRuleId } from "../../protocol/frozen/limits.js";
-import { splitId, stepTakeEnding } from "../../protocol/frozen/names.js";
-import { present } from "../../protocol/frozen/present.js";
-import { openState, type Draft } from "../states/draft.js";
-import { keys } from "../keys.js";
-import { resolveTake } from "../select.js";
-import type { Txn } from "../txn.js";
-import type { Need, Place, Select, Take } from "../types.js";
-import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.js";
-import { addMember, removeMember } from "./members.js";
-import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.js";
-import { isInCode } from "./pause.js";
-import { addPlace, release, releaseOf } from "./place.js";
-import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
-import { overdueFor, waitsForOtherTypes, type Overdue } from "./turns.js";
-import { isSamePool, isShared, poolId, shareOf, type Ticket } from "./types.js";
-import type { Taker } from "./work.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { readRuleId } from "../../protocol/frozen/limits.ts";
+import { splitId, stepTakeEnding } from "../../protocol/frozen/names.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import { openState, type Draft } from "../states/draft.ts";
+import { keys } from "../keys.ts";
+import { resolveTake } from "../select.ts";
+import type { Txn } from "../txn.ts";
+import type { Need, Place, Select, Take } from "../types.ts";
+import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.ts";
+import { addMember, removeMember } from "./members.ts";
+import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.ts";
+import { isInCode } from "./pause.ts";
+import { addPlace, release, releaseOf } from "./place.ts";
+import { changePool, isFull, isRate, isStopped, openPool } from "./pool.ts";
+import { overdueFor, waitsForOtherTypes, type Overdue } from "./turns.ts";
+import { isSamePool, isShared, poolId, shareOf, type Ticket } from "./types.ts";
+import type { Taker } from "./work.ts";
 
 /** Lets a new take arrive: it is dropped at once if a limit says so, and otherwise gets a ticket. */
 export function arrive(txn: Txn, taker: Taker): void {

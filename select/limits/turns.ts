@@ -3,14 +3,14 @@
  *
  * Workers poll by type. So a run that waits for a worker holds up the later runs of its type, and no others.
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
-import { peekState } from "../states/draft.js";
-import { keys } from "../keys.js";
-import type { Txn } from "../txn.js";
-import type { Need, StateId } from "../types.js";
-import { firstInLane, firstRow, firstsOfLanes, laneKey, laneOf, lastInLane, listKey, someRows } from "./lists.js";
-import { hasAnyClaim, type LaneRow, type Row } from "./lists.js";
-import { isShared, poolId, type PoolId, type Ticket } from "./types.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { peekState } from "../states/draft.ts";
+import { keys } from "../keys.ts";
+import type { Txn } from "../txn.ts";
+import type { Need, StateId } from "../types.ts";
+import { firstInLane, firstRow, firstsOfLanes, laneKey, laneOf, lastInLane, listKey, someRows } from "./lists.ts";
+import { hasAnyClaim, type LaneRow, type Row } from "./lists.ts";
+import { isShared, poolId, type PoolId, type Ticket } from "./types.ts";
 
 export function ticketOf(txn: Txn, { seq }: Row): Ticket {
   const ticket = txn.get<Ticket>(keys.ticket(seq));

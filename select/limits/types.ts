@@ -1,9 +1,9 @@
 /**
  * The records of limits. select/types.ts has what states and cases say about limits.
  */
-import { readRuleId } from "../../protocol/frozen/limits.js";
-import { splitId } from "../../protocol/frozen/names.js";
-import type { Bound, Need, StateId } from "../types.js";
+import { readRuleId } from "../../protocol/frozen/limits.ts";
+import { splitId } from "../../protocol/frozen/names.ts";
+import type { Bound, Need, StateId } from "../types.ts";
 
 /** The ID of the limit's state, `\0`, and the key. */
 export type PoolId = string;

@@ -1,11 +1,11 @@
 /**
  * The work on limits that the handlers of an entry note for admit.ts. A refusal drops it with the transaction.
  */
-import type { Rest } from "../command.js";
-import type { Draft } from "../states/draft.js";
-import type { Offer, Place, Select, StateId } from "../types.js";
-import type { PoolDraft } from "./pool.js";
-import type { PoolId } from "./types.js";
+import type { Rest } from "../command.ts";
+import type { Draft } from "../states/draft.ts";
+import type { Offer, Place, Select, StateId } from "../types.ts";
+import type { PoolDraft } from "./pool.ts";
+import type { PoolId } from "./types.ts";
 
 /** A select with a take, and its state. */
 export interface Taker {

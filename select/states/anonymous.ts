@@ -5,15 +5,15 @@
  * count. A demand of kind `select` knows which request waits.
  */
 
-import { newState } from "./draft.js";
-import { carrierPrefix } from "./history.js";
-import { parkDemand } from "../leases/park.js";
-import { checkNew } from "./plan.js";
-import { register } from "../select.js";
-import type { CommandOf } from "../command.js";
-import type { Txn } from "../txn.js";
-import type { CaseSpec, ChanId, Raw, Result, SelectSpec, StateId } from "../types.js";
-import { accept, refuse, type Handled } from "../outcome.js";
+import { newState } from "./draft.ts";
+import { carrierPrefix } from "./history.ts";
+import { parkDemand } from "../leases/park.ts";
+import { checkNew } from "./plan.ts";
+import { register } from "../select.ts";
+import type { CommandOf } from "../command.ts";
+import type { Txn } from "../txn.ts";
+import type { CaseSpec, ChanId, Raw, Result, SelectSpec, StateId } from "../types.ts";
+import { accept, refuse, type Handled } from "../outcome.ts";
 
 export function runAnonymous(txn: Txn, { cases, choice, wait }: CommandOf<"select">): Handled {
   const spec = { id: "1", cases, choice };

@@ -5,13 +5,13 @@
  * A caller owns the result channel of its child, which leads the search upwards.
  */
 
-import { cancelledLabel, isSchedule, resultChannel } from "../../protocol/frozen/names.js";
-import { isOwner, openChan } from "../channels/chan.js";
-import { owes } from "./debt.js";
-import { peekState } from "./draft.js";
-import { dueOf } from "../keys.js";
-import type { Txn } from "../txn.js";
-import type { State, StateId } from "../types.js";
+import { cancelledLabel, isSchedule, resultChannel } from "../../protocol/frozen/names.ts";
+import { isOwner, openChan } from "../channels/chan.ts";
+import { owes } from "./debt.ts";
+import { peekState } from "./draft.ts";
+import { dueOf } from "../keys.ts";
+import type { Txn } from "../txn.ts";
+import type { State, StateId } from "../types.ts";
 
 /** One search reads at most this many states. */
 const callersMax = 16;

@@ -2,9 +2,9 @@
  * The conditions of a change: `If-Match` names a version, and `If` names a life of the state and whether it has ended.
  */
 
-import { isEnded, type OpenState } from "./draft.js";
-import type { Condition } from "../command.js";
-import { refuse, type Refusal } from "../outcome.js";
+import { isEnded, type OpenState } from "./draft.ts";
+import type { Condition } from "../command.ts";
+import { refuse, type Refusal } from "../outcome.ts";
 
 export function missing({ id }: { readonly id: string }): Refusal {
   return refuse("not_found", `there is no state ${id}`);

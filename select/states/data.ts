@@ -3,12 +3,12 @@
  * that a new status or result does not write it again.
  */
 
-import type { Draft } from "./draft.js";
-import { keys } from "../keys.js";
-import { depthOf, withField } from "../json.js";
-import { refuse, type Refusal } from "../outcome.js";
-import type { Packed, Raw, StateId } from "../types.js";
-import type { View } from "../view.js";
+import type { Draft } from "./draft.ts";
+import { keys } from "../keys.ts";
+import { depthOf, withField } from "../json.ts";
+import { refuse, type Refusal } from "../outcome.ts";
+import type { Packed, Raw, StateId } from "../types.ts";
+import type { View } from "../view.ts";
 
 type Records = Pick<View, "get" | "put" | "del">;
 

@@ -5,10 +5,10 @@
  * The engine reads the label and not the data, because a codec may hide the data.
  */
 
-import { owedLabel, owedText } from "../../protocol/frozen/names.js";
-import type { Draft } from "./draft.js";
-import { refuse, type Refusal } from "../outcome.js";
-import type { State } from "../types.js";
+import { owedLabel, owedText } from "../../protocol/frozen/names.ts";
+import type { Draft } from "./draft.ts";
+import { refuse, type Refusal } from "../outcome.ts";
+import type { State } from "../types.ts";
 
 export function owes({ labels }: { readonly labels?: State["labels"] | undefined }): boolean {
   return labels?.includes(owedLabel) === true;

@@ -4,13 +4,13 @@
  * Both act after the last possible refusal of an entry, so they hold however the state ends or is paused.
  */
 
-import { isKnown, openChan } from "../channels/chan.js";
-import { applyClose } from "../channels/commands.js";
-import { endsNow, type Draft } from "./draft.js";
-import { resume } from "../leases/lock.js";
-import { ownChan } from "../channels/owner.js";
-import type { Txn } from "../txn.js";
-import type { Closing } from "../types.js";
+import { isKnown, openChan } from "../channels/chan.ts";
+import { applyClose } from "../channels/commands.ts";
+import { endsNow, type Draft } from "./draft.ts";
+import { resume } from "../leases/lock.ts";
+import { ownChan } from "../channels/owner.ts";
+import type { Txn } from "../txn.ts";
+import type { Closing } from "../types.ts";
 
 export function closeAtEnd(txn: Txn, draft: Draft): void {
   const { atEnd } = draft.now;

@@ -5,17 +5,17 @@
  * engine removes them in pieces, unless new entries overwrite them first.
  */
 
-import { invariant } from "../../protocol/frozen/invariant.js";
-import { removedMax } from "../channels/chan.js";
-import { peekState, type Draft } from "./draft.js";
-import { keys } from "../keys.js";
-import { arm } from "../timers/timer.js";
-import type { JournalChange } from "../command.js";
-import type { Owner, Raw, State } from "../types.js";
-import type { Refusal } from "../outcome.js";
-import type { Txn } from "../txn.js";
-import type { View } from "../view.js";
-import { refuse } from "../outcome.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { removedMax } from "../channels/chan.ts";
+import { peekState, type Draft } from "./draft.ts";
+import { keys } from "../keys.ts";
+import { arm } from "../timers/timer.ts";
+import type { JournalChange } from "../command.ts";
+import type { Owner, Raw, State } from "../types.ts";
+import type { Refusal } from "../outcome.ts";
+import type { Txn } from "../txn.ts";
+import type { View } from "../view.ts";
+import { refuse } from "../outcome.ts";
 
 /** The maximum number of entries in the journal of one state. */
 export const journalMax = 1_000_000;

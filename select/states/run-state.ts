@@ -2,10 +2,10 @@
  * Recognises the run of a workflow or of an object among the states. The test uses names, so it also works with a
  * codec.
  */
-import { cancelSelect } from "../../protocol/frozen/names.js";
-import type { Raw, State } from "../types.js";
-import type { OpenState } from "./draft.js";
-import { packerOfChan } from "./packed.js";
+import { cancelSelect } from "../../protocol/frozen/names.ts";
+import type { Raw, State } from "../types.ts";
+import type { OpenState } from "./draft.ts";
+import { packerOfChan } from "./packed.ts";
 
 /** A run may list more of its reserved channels than other states, because it can pack only listed channels at its end. */
 export const packedMax = 8;

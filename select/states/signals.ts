@@ -3,10 +3,10 @@
  * The note does not keep the run beyond its retention time.
  */
 
-import { openChan } from "../channels/chan.js";
-import { isEnded, type Draft } from "./draft.js";
-import { isRun, listsAllReserved } from "./run-state.js";
-import type { Txn } from "../txn.js";
+import { openChan } from "../channels/chan.ts";
+import { isEnded, type Draft } from "./draft.ts";
+import { isRun, listsAllReserved } from "./run-state.ts";
+import type { Txn } from "../txn.ts";
 
 /** The note has the names of this many inboxes and channels. */
 const namesMax = 4;

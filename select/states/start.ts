@@ -2,25 +2,25 @@
  * A PUT without a lock: it creates a state, replaces one that has ended, or sends a value to one that is open.
  */
 
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { sendAtOnce } from "./anonymous.js";
-import { openChan } from "../channels/chan.js";
-import { applyMake } from "../channels/commands.js";
-import { checkDebt } from "./debt.js";
-import { isEnded, type Draft } from "./draft.js";
-import { applyExtras, createState, type Reports } from "./extras.js";
-import { withKeys } from "./generations.js";
-import { inheritUnread } from "../handover/values.js";
-import { checkJournal, writeJournal } from "./journal.js";
-import { lockRefusal } from "../leases/lock.js";
-import { checkNew } from "./plan.js";
-import { releaseReceivers } from "../select.js";
-import { sealState } from "./settle.js";
-import { removeState } from "./state.js";
-import type { PutCommand, SendSpec } from "../command.js";
-import type { Txn } from "../txn.js";
-import type { Inheritance } from "../types.js";
-import { refuse, type Refusal } from "../outcome.js";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import { sendAtOnce } from "./anonymous.ts";
+import { openChan } from "../channels/chan.ts";
+import { applyMake } from "../channels/commands.ts";
+import { checkDebt } from "./debt.ts";
+import { isEnded, type Draft } from "./draft.ts";
+import { applyExtras, createState, type Reports } from "./extras.ts";
+import { withKeys } from "./generations.ts";
+import { inheritUnread } from "../handover/values.ts";
+import { checkJournal, writeJournal } from "./journal.ts";
+import { lockRefusal } from "../leases/lock.ts";
+import { checkNew } from "./plan.ts";
+import { releaseReceivers } from "../select.ts";
+import { sealState } from "./settle.ts";
+import { removeState } from "./state.ts";
+import type { PutCommand, SendSpec } from "../command.ts";
+import type { Txn } from "../txn.ts";
+import type { Inheritance } from "../types.ts";
+import { refuse, type Refusal } from "../outcome.ts";
 
 export interface Started {
   readonly ok: true;

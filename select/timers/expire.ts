@@ -4,25 +4,25 @@
  * A deadline without a record was disarmed before the command came.
  */
 
-import { isAbandonedHolder } from "../leases/abandoned.js";
-import { removeValues } from "../channels/chan.js";
-import { continueWaking, expireClosed } from "../channels/commands.js";
-import { mayContinue, neededUntilMs } from "../states/callers.js";
-import { owes } from "../states/debt.js";
-import { openState, touch, wake } from "../states/draft.js";
-import { expireLease } from "../leases/commands.js";
-import { removeEntries } from "../states/journal.js";
-import { dueOf, isDeadlineKey } from "../keys.js";
-import { spendLate } from "../limits/place.js";
-import { checkOwners } from "../channels/owner.js";
-import { caseDue } from "../select.js";
-import { removeState } from "../states/state.js";
-import { unreachable } from "../../protocol/frozen/invariant.js";
-import { arm, wholeMs } from "./timer.js";
-import type { Deadline } from "./timer.js";
-import type { Settings, StateId } from "../types.js";
-import type { Txn } from "../txn.js";
-import { done, type Handled } from "../outcome.js";
+import { isAbandonedHolder } from "../leases/abandoned.ts";
+import { removeValues } from "../channels/chan.ts";
+import { continueWaking, expireClosed } from "../channels/commands.ts";
+import { mayContinue, neededUntilMs } from "../states/callers.ts";
+import { owes } from "../states/debt.ts";
+import { openState, touch, wake } from "../states/draft.ts";
+import { expireLease } from "../leases/commands.ts";
+import { removeEntries } from "../states/journal.ts";
+import { dueOf, isDeadlineKey } from "../keys.ts";
+import { spendLate } from "../limits/place.ts";
+import { checkOwners } from "../channels/owner.ts";
+import { caseDue } from "../select.ts";
+import { removeState } from "../states/state.ts";
+import { unreachable } from "../../protocol/frozen/invariant.ts";
+import { arm, wholeMs } from "./timer.ts";
+import type { Deadline } from "./timer.ts";
+import type { Settings, StateId } from "../types.ts";
+import type { Txn } from "../txn.ts";
+import { done, type Handled } from "../outcome.ts";
 
 /** Handles the deadlines in the given order. The leader sorts the keys, so the earliest deadline comes first. */
 export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {

@@ -2,7 +2,7 @@
  * The choice `timely`: a select that begins after one of its deadlines ends as if it had waited all the time.
  */
 
-import type { Case, Choice, ChoiceSpec } from "../types.js";
+import type { Case, Choice, ChoiceSpec } from "../types.ts";
 
 /**
  * Stores `timely` as `random`. A select that waits gets its events in the order of the log, so it needs nothing more.

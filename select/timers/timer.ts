@@ -3,9 +3,9 @@
  * record disarms it.
  */
 
-import { keys } from "../keys.js";
-import type { Case, CaseSpec, ChanId, Owner, SelectId, State, StateId } from "../types.js";
-import type { Effect } from "../outcome.js";
+import { keys } from "../keys.ts";
+import type { Case, CaseSpec, ChanId, Owner, SelectId, State, StateId } from "../types.ts";
+import type { Effect } from "../outcome.ts";
 
 /** What to do when a deadline is due. The `expire` entry checks again whether it still applies. */
 export type Deadline =

@@ -2,10 +2,10 @@
  * `slct bench`: pairs of clients pass values through channels without a buffer, so no channel or value stays behind.
  */
 import { createHistogram } from "node:perf_hooks";
-import { durationMs, type ResultOut } from "../../sdk/client.js";
-import { channelPath } from "../../sdk/client/states/channels.js";
-import { randomHex } from "../../sdk/client/http/request.js";
-import type { Shell } from "./shell.js";
+import { durationMs, type ResultOut } from "../../sdk/client.ts";
+import { channelPath } from "../../sdk/client/states/channels.ts";
+import { randomHex } from "../../sdk/client/http/request.ts";
+import type { Shell } from "./shell.ts";
 
 const partnerMs = 10_000;
 

@@ -3,10 +3,10 @@
  *
  * The codes are those of sysexits.h, which other tools and systemd know.
  */
-import { StoreError, type StoreErrorKind } from "../../cluster/object-store/store.js";
-import { Failure, isSlctError, type SlctError, type SlctErrorCode } from "../../sdk/client.js";
-import { hideSecrets } from "../../sdk/values/errors.js";
-import { visible } from "./output/text.js";
+import { StoreError, type StoreErrorKind } from "../../cluster/object-store/store.ts";
+import { Failure, isSlctError, type SlctError, type SlctErrorCode } from "../../sdk/client.ts";
+import { hideSecrets } from "../../sdk/values/errors.ts";
+import { visible } from "./output/text.ts";
 
 export const exits = {
   /** The command line or the input is wrong. */

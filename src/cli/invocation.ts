@@ -6,8 +6,8 @@
  */
 import type { Readable, Writable } from "node:stream";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { ClientOptions } from "../../sdk/client.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { ClientOptions } from "../../sdk/client.ts";
 
 export type InputStream = Readable & { readonly isTTY?: boolean };
 export type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number };

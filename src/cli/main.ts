@@ -1,10 +1,10 @@
 /**
  * Runs a command with the streams, the variables and the signals of this process.
  */
-import { onSignal } from "../node/signals.js";
-import { exits } from "./errors.js";
-import type { Invocation } from "./invocation.js";
-import { runCommand } from "./program.js";
+import { onSignal } from "../node/signals.ts";
+import { exits } from "./errors.ts";
+import type { Invocation } from "./invocation.ts";
+import { runCommand } from "./program.ts";
 
 /** After a signal, a command has this long to clean up. */
 const stopMs = 3000;

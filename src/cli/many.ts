@@ -1,15 +1,15 @@
 /**
  * Lists of the API, page by page, and commands that do the same for many.
  */
-import { isSlctError } from "../../sdk/client.js";
-import { pages } from "../../sdk/client/http/request.js";
-import { pageMax, statePath } from "../../protocol/http/paths.js";
-import type { Call } from "../../sdk/client/http/transport.js";
-import { ignoring } from "../../sdk/values/errors.js";
-import { exitCodeOf, messageOf, noteOf } from "./errors.js";
-import { inputLines } from "./input/input.js";
-import type { Columns } from "./output/output.js";
-import { show, type Shell } from "./shell.js";
+import { isSlctError } from "../../sdk/client.ts";
+import { pages } from "../../sdk/client/http/request.ts";
+import { pageMax, statePath } from "../../protocol/http/paths.ts";
+import type { Call } from "../../sdk/client/http/transport.ts";
+import { ignoring } from "../../sdk/values/errors.ts";
+import { exitCodeOf, messageOf, noteOf } from "./errors.ts";
+import { inputLines } from "./input/input.ts";
+import type { Columns } from "./output/output.ts";
+import { show, type Shell } from "./shell.ts";
 
 export interface ListOptions {
   readonly limit?: number;

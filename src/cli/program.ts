@@ -2,30 +2,30 @@
  * The command `slct`: all commands, their common options, and the end with an exit code.
  */
 import { Command, CommanderError, Help, Option } from "@commander-js/extra-typings";
-import { hideSecrets } from "../../sdk/values/errors.js";
-import { key } from "./input/arguments.js";
-import { addCluster } from "./commands/cluster.js";
-import { addCompletion } from "./commands/completion.js";
-import { addConfig } from "./commands/config.js";
-import { addContexts } from "./commands/context.js";
-import { addEvents } from "./commands/events.js";
-import { addDefinitions } from "./commands/definitions.js";
-import { addHolds } from "./commands/holds.js";
-import { addHost } from "./commands/host.js";
-import { addLargeValues } from "./commands/large-values.js";
-import { addLimits } from "./commands/limits.js";
-import { addLogin } from "./commands/login.js";
-import { addDev, addNodes, addTokens } from "./commands/nodes.js";
-import { addRuns } from "./commands/runs/runs.js";
-import { addSchedules } from "./commands/schedules.js";
-import { addChannels, addStates } from "./commands/states.js";
-import { addValues } from "./commands/values.js";
-import { addFindings, addTimers } from "./commands/runs/why.js";
-import { addWorkers } from "./commands/workers.js";
-import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
-import { addExamples } from "./help/examples.js";
-import { setInvocation, type Invocation } from "./invocation.js";
-import { formats } from "./output/output.js";
+import { hideSecrets } from "../../sdk/values/errors.ts";
+import { key } from "./input/arguments.ts";
+import { addCluster } from "./commands/cluster.ts";
+import { addCompletion } from "./commands/completion.ts";
+import { addConfig } from "./commands/config.ts";
+import { addContexts } from "./commands/context.ts";
+import { addEvents } from "./commands/events.ts";
+import { addDefinitions } from "./commands/definitions.ts";
+import { addHolds } from "./commands/holds.ts";
+import { addHost } from "./commands/host.ts";
+import { addLargeValues } from "./commands/large-values.ts";
+import { addLimits } from "./commands/limits.ts";
+import { addLogin } from "./commands/login.ts";
+import { addDev, addNodes, addTokens } from "./commands/nodes.ts";
+import { addRuns } from "./commands/runs/runs.ts";
+import { addSchedules } from "./commands/schedules.ts";
+import { addChannels, addStates } from "./commands/states.ts";
+import { addValues } from "./commands/values.ts";
+import { addFindings, addTimers } from "./commands/runs/why.ts";
+import { addWorkers } from "./commands/workers.ts";
+import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.ts";
+import { addExamples } from "./help/examples.ts";
+import { setInvocation, type Invocation } from "./invocation.ts";
+import { formats } from "./output/output.ts";
 
 const mainGroup = "Commands:";
 const groups = {

@@ -2,9 +2,9 @@
  * Commands that take effect once if the user repeats them with the same ID.
  */
 import { Option } from "@commander-js/extra-typings";
-import { Failure, isSlctError } from "../../sdk/client.js";
-import { key } from "./input/arguments.js";
-import { Unfinished, UsageError } from "./errors.js";
+import { Failure, isSlctError } from "../../sdk/client.ts";
+import { key } from "./input/arguments.ts";
+import { Unfinished, UsageError } from "./errors.ts";
 
 export function requestIdOption() {
   return new Option(

@@ -7,12 +7,12 @@
 import { existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { baseUrl } from "../../api/wire/addresses.js";
-import { replaceFile } from "../../cluster/disk/directory.js";
-import { TokenFile } from "../../sdk/client/http/token-file.js";
-import { hideSecrets } from "../../sdk/values/errors.js";
-import { namedFolder, nearestFolder } from "./local/embedded-folder.js";
-import { UsageError } from "./errors.js";
+import { baseUrl } from "../../api/wire/addresses.ts";
+import { replaceFile } from "../../cluster/disk/directory.ts";
+import { TokenFile } from "../../sdk/client/http/token-file.ts";
+import { hideSecrets } from "../../sdk/values/errors.ts";
+import { namedFolder, nearestFolder } from "./local/embedded-folder.ts";
+import { UsageError } from "./errors.ts";
 
 export interface SettingsTarget {
   readonly endpoints: readonly string[];

@@ -4,20 +4,20 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { createClient, type CallOptions, type Client, type Codecs, type Json } from "../../sdk/client.js";
-import { Requester, type MutationOptions } from "../../sdk/client/http/request.js";
-import { moveClient } from "../../sdk/client/http/target.js";
-import { Transport, type Call } from "../../sdk/client/http/transport.js";
-import type { Use } from "../embedded/attachment.js";
-import { loadCodecs } from "./input/codecs.js";
-import { isPassing, messageOf, noteOf } from "./errors.js";
-import { invocationOf, type Invocation } from "./invocation.js";
-import { readJson, writeJson } from "./output/json.js";
-import type { Session } from "./login/session.js";
-import { Logins } from "./login/store.js";
-import { Output, type Format } from "./output/output.js";
-import { folderOf, followedTokenFile, placeOf, type Chosen } from "./settings.js";
-import { suggester, type Suggest } from "./output/suggestions.js";
+import { createClient, type CallOptions, type Client, type Codecs, type Json } from "../../sdk/client.ts";
+import { Requester, type MutationOptions } from "../../sdk/client/http/request.ts";
+import { moveClient } from "../../sdk/client/http/target.ts";
+import { Transport, type Call } from "../../sdk/client/http/transport.ts";
+import type { Use } from "../embedded/attachment.ts";
+import { loadCodecs } from "./input/codecs.ts";
+import { isPassing, messageOf, noteOf } from "./errors.ts";
+import { invocationOf, type Invocation } from "./invocation.ts";
+import { readJson, writeJson } from "./output/json.ts";
+import type { Session } from "./login/session.ts";
+import { Logins } from "./login/store.ts";
+import { Output, type Format } from "./output/output.ts";
+import { folderOf, followedTokenFile, placeOf, type Chosen } from "./settings.ts";
+import { suggester, type Suggest } from "./output/suggestions.ts";
 
 export interface Shell {
   readonly endpoints: readonly string[];
@@ -68,7 +68,7 @@ export async function reachPlace(
 ): Promise<ReturnType<typeof placeOf> & { readonly embedded?: Use }> {
   const dir = folderOf(flags, env);
   if (dir === undefined) return placeOf(flags, env);
-  const { visit } = await import("../embedded/attachment.js");
+  const { visit } = await import("../embedded/attachment.ts");
   const embedded = await visit(dir).catch((error: unknown) => {
     // The advice for an SlctError is about the endpoints of a cluster.
     throw new Error((error as Error).message);
@@ -80,7 +80,7 @@ export async function reachPlace(
 async function sessionFor(endpoints: readonly string[], { env, fetch }: Invocation): Promise<Session | undefined> {
   const logins = new Logins(env);
   const saved = logins.find(endpoints);
-  return saved && (await import("./login/session.js")).sessionOf(logins, saved, fetch);
+  return saved && (await import("./login/session.ts")).sessionOf(logins, saved, fetch);
 }
 
 async function openShell(command: CommandUnknownOpts): Promise<Shell> {

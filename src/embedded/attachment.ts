@@ -2,16 +2,16 @@
  * Keeps the node of a folder running for a program: it holds a connection, and starts the node again when that ends.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Address } from "../../sdk/client/http/target.js";
-import { SlctError } from "../../sdk/values/errors.js";
-import type { Wanted } from "./claim.js";
-import type { Connection } from "./connection.js";
-import { addressOf, readEndpoint, urlOf } from "./endpoint-file.js";
-import { fingerprintOf } from "./fingerprint.js";
-import { openFolder } from "./folder.js";
-import { findInstallation } from "./installation.js";
-import { reach } from "./reach.js";
-import { differences, withGuards, type Settings } from "./settings.js";
+import type { Address } from "../../sdk/client/http/target.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
+import type { Wanted } from "./claim.ts";
+import type { Connection } from "./connection.ts";
+import { addressOf, readEndpoint, urlOf } from "./endpoint-file.ts";
+import { fingerprintOf } from "./fingerprint.ts";
+import { openFolder } from "./folder.ts";
+import { findInstallation } from "./installation.ts";
+import { reach } from "./reach.ts";
+import { differences, withGuards, type Settings } from "./settings.ts";
 
 /** What one caller of `embed` gets of an attachment that several callers share. */
 export interface Use {

@@ -1,10 +1,10 @@
 /**
  * Decides what a program asks of a node that runs: it takes the node as it is, or wants one with its own fingerprint.
  */
-import type { Endpoint } from "./endpoint-file.js";
-import { fingerprintOf, hasSameFiles } from "./fingerprint.js";
-import type { Installation } from "./installation.js";
-import { differences, hasBucket, type Environment, type Settings } from "./settings.js";
+import type { Endpoint } from "./endpoint-file.ts";
+import { fingerprintOf, hasSameFiles } from "./fingerprint.ts";
+import type { Installation } from "./installation.ts";
+import { differences, hasBucket, type Environment, type Settings } from "./settings.ts";
 
 /** The node that a program asks for. */
 export interface Wanted {

@@ -2,8 +2,8 @@
  * One control connection of a program to the node of a folder.
  */
 import { connect } from "node:net";
-import { readEndpoint, type Endpoint } from "./endpoint-file.js";
-import { receive, send, type ToProgram } from "./messages.js";
+import { readEndpoint, type Endpoint } from "./endpoint-file.ts";
+import { receive, send, type ToProgram } from "./messages.ts";
 
 export interface Connection {
   readonly endpoint: Endpoint;

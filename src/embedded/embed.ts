@@ -4,14 +4,14 @@
  * This file and its imports run inside the user's program, and may be bundled with it. So they load no code of the node.
  */
 import { resolve } from "node:path";
-import { createClient, type Client, type ClientOptions, type RetryOptions } from "../../sdk/client.js";
-import { moveClient } from "../../sdk/client/http/target.js";
-import { attach } from "./attachment.js";
-import { defaultDir } from "./folder.js";
-import { reviewHolds } from "./restored.js";
-import { settingsOf, type NodeOptions } from "./settings.js";
+import { createClient, type Client, type ClientOptions, type RetryOptions } from "../../sdk/client.ts";
+import { moveClient } from "../../sdk/client/http/target.ts";
+import { attach } from "./attachment.ts";
+import { defaultDir } from "./folder.ts";
+import { reviewHolds } from "./restored.ts";
+import { settingsOf, type NodeOptions } from "./settings.ts";
 
-export type { NodeOptions } from "./settings.js";
+export type { NodeOptions } from "./settings.ts";
 
 /** Options of {@link embed}. All options of a node are valid too, in camel case: `backupTo` is `--backup-to`. */
 export interface EmbedOptions extends NodeOptions {

@@ -3,11 +3,11 @@
  * writes it, with mode 0600. It stays when the node stops, so the next one has the same port and token.
  */
 import { join } from "node:path";
-import { readIfThere, replaceFile } from "../../cluster/disk/directory.js";
-import type { Address } from "../../sdk/client/http/target.js";
-import { SlctError } from "../../sdk/values/errors.js";
-import { fileNames } from "./folder.js";
-import type { Settings } from "./settings.js";
+import { readIfThere, replaceFile } from "../../cluster/disk/directory.ts";
+import type { Address } from "../../sdk/client/http/target.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
+import { fileNames } from "./folder.ts";
+import type { Settings } from "./settings.ts";
 
 /** The number of this format, and of the messages on the control port (messages.ts). */
 const format = 1;

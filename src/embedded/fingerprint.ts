@@ -8,8 +8,8 @@ import { createHmac, hash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import type { Installation } from "./installation.js";
-import { hasBucket, type Environment, type Settings } from "./settings.js";
+import type { Installation } from "./installation.ts";
+import { hasBucket, type Environment, type Settings } from "./settings.ts";
 
 /** What a node is started with. */
 export interface Recipe {

@@ -5,10 +5,10 @@
 import { randomBytes } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { handOverName, ownValuesName } from "../../cluster/disk/directory.js";
-import { checkFinished, identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
-import { hasAddress } from "../../cluster/members/start-check.js";
-import { SlctError } from "../../sdk/values/errors.js";
+import { handOverName, ownValuesName } from "../../cluster/disk/directory.ts";
+import { checkFinished, identityName, readIdentity, type Identity } from "../../cluster/disk/identity.ts";
+import { hasAddress } from "../../cluster/members/start-check.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
 
 /** The default folder differs from `.slct`, which `npm start` uses. */
 export const defaultDir = ".slct-data";

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { SlctError } from "../../sdk/values/errors.js";
+import { SlctError } from "../../sdk/values/errors.ts";
 
 export interface Installation {
   readonly release: string;

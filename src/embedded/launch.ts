@@ -5,12 +5,12 @@ import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, fstatSync, openSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Wanted } from "./claim.js";
-import { fingerprintOf, saltVariable } from "./fingerprint.js";
-import { fileNames } from "./folder.js";
-import { lastLine, rotateLog } from "./log-file.js";
-import { exitLocked } from "./messages.js";
-import { environmentOf } from "./settings.js";
+import type { Wanted } from "./claim.ts";
+import { fingerprintOf, saltVariable } from "./fingerprint.ts";
+import { fileNames } from "./folder.ts";
+import { lastLine, rotateLog } from "./log-file.ts";
+import { exitLocked } from "./messages.ts";
+import { environmentOf } from "./settings.ts";
 
 /** `locked`: another node has the folder. */
 export type Launched =

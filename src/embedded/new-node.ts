@@ -1,9 +1,9 @@
 /**
  * Describes the node of a new embedded folder, so that a restore can make one.
  */
-import type { NewNode } from "../../cluster/snapshots/restore.js";
-import { parseConfig } from "../node/config/config.js";
-import { newClusterId, nodeId } from "./folder.js";
+import type { NewNode } from "../../cluster/snapshots/restore.ts";
+import { parseConfig } from "../node/config/config.ts";
+import { newClusterId, nodeId } from "./folder.ts";
 
 /** Each call gives another cluster ID. After `restoreNode` with this node, `embed({ dir })` runs it. */
 export function newEmbeddedNode(dir: string): NewNode {

@@ -4,23 +4,23 @@
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { hashOf } from "../../api/access/tokens.js";
-import type { OpenLinks } from "../../cluster/assemble.js";
-import { replaceFile } from "../../cluster/disk/directory.js";
-import { readIdentity } from "../../cluster/disk/identity.js";
-import { StorageError } from "../../cluster/disk/storage-error.js";
-import { closedLinks } from "../../cluster/links.js";
-import { freePorts, isFree } from "../cli/local/free-ports.js";
-import { newToken } from "../cli/setup/token.js";
-import { idleSignals } from "../node/signals.js";
-import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
-import { saltVariable } from "./fingerprint.js";
-import { fileNames, isEmbeddedId, newClusterId, nodeId, problemOf } from "./folder.js";
-import { findInstallation } from "./installation.js";
-import { rotateLog } from "./log-file.js";
-import { exitLocked } from "./messages.js";
-import type { Settings } from "./settings.js";
-import { Users } from "./users.js";
+import { hashOf } from "../../api/access/tokens.ts";
+import type { OpenLinks } from "../../cluster/assemble.ts";
+import { replaceFile } from "../../cluster/disk/directory.ts";
+import { readIdentity } from "../../cluster/disk/identity.ts";
+import { StorageError } from "../../cluster/disk/storage-error.ts";
+import { closedLinks } from "../../cluster/links.ts";
+import { freePorts, isFree } from "../cli/local/free-ports.ts";
+import { newToken } from "../cli/setup/token.ts";
+import { idleSignals } from "../node/signals.ts";
+import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.ts";
+import { saltVariable } from "./fingerprint.ts";
+import { fileNames, isEmbeddedId, newClusterId, nodeId, problemOf } from "./folder.ts";
+import { findInstallation } from "./installation.ts";
+import { rotateLog } from "./log-file.ts";
+import { exitLocked } from "./messages.ts";
+import type { Settings } from "./settings.ts";
+import { Users } from "./users.ts";
 
 const exitFailed = 70;
 /** How often the node looks at its folder. It is less than the time that another node needs to open a new one. */
@@ -49,7 +49,7 @@ function reasonOf({ message, cause }: Error): string {
 }
 
 async function run(): Promise<void> {
-  const lock = await (await import("../../cluster/disk/lock.js")).lockDirectory(dir);
+  const lock = await (await import("../../cluster/disk/lock.ts")).lockDirectory(dir);
   // This keeps the lock from the garbage collector, which would release it.
   process.once("exit", () => lock);
   const problem = problemOf(dir);
@@ -68,7 +68,7 @@ async function run(): Promise<void> {
     watchFolder(endpoint);
     if (!existsSync(main)) users.onUninstalled();
   }, watchMs);
-  const { runProgram } = await import("../node/program.js");
+  const { runProgram } = await import("../node/program.ts");
   // With only one token the lines of changes tell nothing, and they would push all others out of the log.
   const stop = await runProgram({
     isEmbedded: true,
@@ -88,7 +88,7 @@ async function checkBackup(): Promise<void> {
   const { SLCT_BACKUP_TO: url, SLCT_BACKUP_KEY_FILE: keyFile } = process.env;
   const isKnown = readIdentity(dir) !== undefined && readEndpoint(dir)?.settings["SLCT_BACKUP_TO"] === url;
   if (!url || isKnown) return;
-  const { checkEmbedded } = await import("../node/lost-data.js");
+  const { checkEmbedded } = await import("../node/lost-data.ts");
   await checkEmbedded({ dir, url, keyFile, isEmbeddedId }, process.env);
 }
 

@@ -3,14 +3,14 @@
  */
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { isOlder } from "../../protocol/serves.js";
-import { SlctError } from "../../sdk/values/errors.js";
-import { claimOf, namesNoOptions, type Wanted } from "./claim.js";
-import { openConnection, type Connection } from "./connection.js";
-import { readEndpoint, type Endpoint } from "./endpoint-file.js";
-import { fileNames, hasOtherOwner, isDiskFull, withOwnAdvice } from "./folder.js";
-import { launch, type Launched } from "./launch.js";
-import { hasBucket, type Settings } from "./settings.js";
+import { isOlder } from "../../protocol/serves.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
+import { claimOf, namesNoOptions, type Wanted } from "./claim.ts";
+import { openConnection, type Connection } from "./connection.ts";
+import { readEndpoint, type Endpoint } from "./endpoint-file.ts";
+import { fileNames, hasOtherOwner, isDiskFull, withOwnAdvice } from "./folder.ts";
+import { launch, type Launched } from "./launch.ts";
+import { hasBucket, type Settings } from "./settings.ts";
 
 export interface Manner {
   /** The settings of the first node that this program has used. */

@@ -1,9 +1,9 @@
 /**
  * A folder that was restored from a backup begins held. Its program has no operator who would notice that, so it is told.
  */
-import { holdText, releaseCommand } from "../../protocol/http/holds.js";
-import type { Client } from "../../sdk/client.js";
-import { SlctError } from "../../sdk/values/errors.js";
+import { holdText, releaseCommand } from "../../protocol/http/holds.ts";
+import type { Client } from "../../sdk/client.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
 
 /** @param release the option of `embed` @throws SlctError `bad_request` unless it is a boolean */
 export async function reviewHolds(client: Client, dir: string, release: unknown = false): Promise<void> {

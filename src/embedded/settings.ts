@@ -3,9 +3,9 @@
  */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { nearest } from "../../protocol/near.js";
-import { SlctError } from "../../sdk/values/errors.js";
-import { options, variableOf, type OptionName, type Values } from "../node/config/options.js";
+import { nearest } from "../../protocol/near.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
+import { options, variableOf, type OptionName, type Values } from "../node/config/options.ts";
 
 /** The folder decides these, or they make sense only in a cluster that the network can reach. */
 const managed = [

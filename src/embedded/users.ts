@@ -8,9 +8,9 @@ import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer, type AddressInfo, type Socket } from "node:net";
-import type { LogListener } from "../node/process.js";
-import type { Control } from "./endpoint-file.js";
-import { receive, send, type ToNode } from "./messages.js";
+import type { LogListener } from "../node/process.ts";
+import type { Control } from "./endpoint-file.ts";
+import { receive, send, type ToNode } from "./messages.ts";
 
 /** `owner`: it asked for this node. `other`: it asked for other options. `guest`: it takes the node as it is. */
 export type Role = "owner" | "other" | "guest";

@@ -1,12 +1,12 @@
 /**
  * The host of the SDK in the calling thread, as the interface that `api/` knows.
  */
-import { problems } from "../../api/error-table.js";
-import { HttpRefusal, refusalOf } from "../../api/problem.js";
-import { endOf, type SessionHost } from "../../api/sessions/host.js";
-import { errorCodes } from "../../protocol/errors.js";
-import type { Host } from "./worker/host.js";
-import { isSlctError } from "../../sdk/values/errors.js";
+import { problems } from "../../api/error-table.ts";
+import { HttpRefusal, refusalOf } from "../../api/problem.ts";
+import { endOf, type SessionHost } from "../../api/sessions/host.ts";
+import { errorCodes } from "../../protocol/errors.ts";
+import type { Host } from "./worker/host.ts";
+import { isSlctError } from "../../sdk/values/errors.ts";
 
 export function directHost(host: Host): SessionHost {
   return {

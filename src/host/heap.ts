@@ -6,8 +6,8 @@
  */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { HttpRefusal } from "../../api/problem.js";
-import { smallBytesMax } from "../../api/sessions/backlog.js";
+import { HttpRefusal } from "../../api/problem.ts";
+import { smallBytesMax } from "../../api/sessions/backlog.ts";
 
 /** Large bodies may fill this part of the heap. The rest is for small ones, and for what the host reads. */
 const largePart = 0.6;

@@ -1,8 +1,8 @@
 /**
  * What the thread of a host and the main thread say to each other. Only the former parses bodies and lines.
  */
-import type { End, Opener } from "../../api/sessions/host.js";
-import type { ErrorCode } from "../../protocol/errors.js";
+import type { End, Opener } from "../../api/sessions/host.ts";
+import type { ErrorCode } from "../../protocol/errors.ts";
 
 export interface HostLimits {
   /** The heap of the thread. */

@@ -2,8 +2,8 @@
  * Metrics of the host. They are 0 while it has no thread.
  */
 import { Counter, Gauge, type Registry } from "prom-client";
-import { errorCodes } from "../../protocol/errors.js";
-import type { Counts } from "./messages.js";
+import { errorCodes } from "../../protocol/errors.ts";
+import type { Counts } from "./messages.ts";
 
 export interface HostMetrics {
   readonly countEnd: (code: string) => void;

@@ -8,21 +8,21 @@ import type { AddressInfo } from "node:net";
 import type { Server as TlsServer } from "node:tls";
 import { Router } from "express";
 import { Registry } from "prom-client";
-import { bearerOf } from "../../api/access/access.js";
-import { sessionRefusal } from "../../api/access/rights.js";
-import { unauthorized } from "../../api/problem.js";
-import { defaultLimits } from "../../api/rules.js";
-import { Sessions } from "../../api/sessions/sessions.js";
-import { urlHost } from "../../api/wire/addresses.js";
-import { createClient, isSlctError } from "../../sdk/client.js";
-import type { Values } from "../node/config/options.js";
-import { Credentials } from "../node/credentials.js";
-import { measureProcess } from "../node/process-metrics.js";
-import { openLog } from "../node/process.js";
-import { closeServer } from "../node/shutdown.js";
-import { idleSignals, onSignal } from "../node/signals.js";
-import { createHostServer } from "./server.js";
-import { HostThread } from "./thread.js";
+import { bearerOf } from "../../api/access/access.ts";
+import { sessionRefusal } from "../../api/access/rights.ts";
+import { unauthorized } from "../../api/problem.ts";
+import { defaultLimits } from "../../api/rules.ts";
+import { Sessions } from "../../api/sessions/sessions.ts";
+import { urlHost } from "../../api/wire/addresses.ts";
+import { createClient, isSlctError } from "../../sdk/client.ts";
+import type { Values } from "../node/config/options.ts";
+import { Credentials } from "../node/credentials.ts";
+import { measureProcess } from "../node/process-metrics.ts";
+import { openLog } from "../node/process.ts";
+import { closeServer } from "../node/shutdown.ts";
+import { idleSignals, onSignal } from "../node/signals.ts";
+import { createHostServer } from "./server.ts";
+import { HostThread } from "./thread.ts";
 
 export interface HostConfig extends Pick<
   Values,

@@ -6,14 +6,14 @@
 import type { IncomingMessage, Server } from "node:http";
 import express, { type NextFunction, type Request, type Response, type Router } from "express";
 import type { Logger } from "pino";
-import { errorPage, errorPageRoute, errorPageType } from "../../api/error-page.js";
-import { linesType, unbufferedHeaders } from "../../api/http/event-stream.js";
-import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http/http-server.js";
-import { report } from "../../api/log.js";
-import { PageGuard } from "../../api/access/page-guard.js";
-import type { ApiLimits } from "../../api/rules.js";
-import type { Sessions } from "../../api/sessions/sessions.js";
-import { SlctError } from "../../protocol/errors.js";
+import { errorPage, errorPageRoute, errorPageType } from "../../api/error-page.ts";
+import { linesType, unbufferedHeaders } from "../../api/http/event-stream.ts";
+import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http/http-server.ts";
+import { report } from "../../api/log.ts";
+import { PageGuard } from "../../api/access/page-guard.ts";
+import type { ApiLimits } from "../../api/rules.ts";
+import type { Sessions } from "../../api/sessions/sessions.ts";
+import { SlctError } from "../../protocol/errors.ts";
 
 export interface HostServerOptions {
   /** Over a `HostThread`, or over `directHost` for a host in this thread. */

@@ -3,13 +3,13 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
-import { HttpRefusal } from "../../api/problem.js";
-import type { Outlet } from "../../api/sessions/host.js";
-import { overHttp } from "./worker/session/connect.js";
-import { Host } from "./worker/host.js";
-import { directHost } from "./direct.js";
-import { checkRoom } from "./heap.js";
-import { beatMs, type FromThread, type ThreadSettings, type ToThread } from "./messages.js";
+import { HttpRefusal } from "../../api/problem.ts";
+import type { Outlet } from "../../api/sessions/host.ts";
+import { overHttp } from "./worker/session/connect.ts";
+import { Host } from "./worker/host.ts";
+import { directHost } from "./direct.ts";
+import { checkRoom } from "./heap.ts";
+import { beatMs, type FromThread, type ThreadSettings, type ToThread } from "./messages.ts";
 
 const port = parentPort as MessagePort;
 const { id, endpoints, memoryBytes, sessionsMax, bodyBytesMax } = workerData as ThreadSettings;

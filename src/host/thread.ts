@@ -6,13 +6,13 @@ import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
-import { refusalOf } from "../../api/problem.js";
-import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.js";
-import { noSession } from "../../api/sessions/sessions.js";
-import { SlctError } from "../../protocol/errors.js";
-import { beatMs, type Counts, type FromThread, type HostLimits, type SessionEnd } from "./messages.js";
-import type { ThreadSettings, ToThread } from "./messages.js";
-import { measureHost, type HostMetrics } from "./metrics.js";
+import { refusalOf } from "../../api/problem.ts";
+import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.ts";
+import { noSession } from "../../api/sessions/sessions.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { beatMs, type Counts, type FromThread, type HostLimits, type SessionEnd } from "./messages.ts";
+import type { ThreadSettings, ToThread } from "./messages.ts";
+import { measureHost, type HostMetrics } from "./metrics.ts";
 
 export interface HostThreadOptions {
   /** The name of each session begins with this ID. */

@@ -4,17 +4,17 @@
 import { EventEmitter } from "node:events";
 import type { Logger } from "pino";
 import { Gauge, type Registry } from "prom-client";
-import { signInLines } from "../../api/access/sign-in.js";
-import { TokenList } from "../../api/access/token-list.js";
-import { fingerprintOf } from "../../api/access/tokens.js";
-import type { OpenLinks } from "../../cluster/assemble.js";
-import type { NodeConfig } from "../../cluster/config.js";
-import type { FileStatus } from "../../cluster/health/file-alarms.js";
-import { PeerKeys } from "../../cluster/peers/keys.js";
-import { openPeers } from "../../cluster/peers/mesh.js";
-import type { ApiConfig } from "./config/config.js";
-import { readCertificate, readPeerKeys, readTokens, type DatedCertificate } from "./files.js";
-import { FollowedFiles } from "./follow-files.js";
+import { signInLines } from "../../api/access/sign-in.ts";
+import { TokenList } from "../../api/access/token-list.ts";
+import { fingerprintOf } from "../../api/access/tokens.ts";
+import type { OpenLinks } from "../../cluster/assemble.ts";
+import type { NodeConfig } from "../../cluster/config.ts";
+import type { FileStatus } from "../../cluster/health/file-alarms.ts";
+import { PeerKeys } from "../../cluster/peers/keys.ts";
+import { openPeers } from "../../cluster/peers/mesh.ts";
+import type { ApiConfig } from "./config/config.ts";
+import { readCertificate, readPeerKeys, readTokens, type DatedCertificate } from "./files.ts";
+import { FollowedFiles } from "./follow-files.ts";
 
 export class Credentials extends EventEmitter<{ certificate: [DatedCertificate] }> {
   readonly tokens: TokenList;

@@ -4,11 +4,11 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import { parseSignIn, type SignIn } from "../../api/access/sign-in.js";
-import { parseTokens, type Token } from "../../api/access/tokens.js";
-import type { Certificate } from "../../api/http/http-server.js";
-import { parsePeerKeys, type PeerKey } from "../../cluster/peers/keys.js";
-import { hideSecrets } from "../../sdk/values/errors.js";
+import { parseSignIn, type SignIn } from "../../api/access/sign-in.ts";
+import { parseTokens, type Token } from "../../api/access/tokens.ts";
+import type { Certificate } from "../../api/http/http-server.ts";
+import { parsePeerKeys, type PeerKey } from "../../cluster/peers/keys.ts";
+import { hideSecrets } from "../../sdk/values/errors.ts";
 
 export interface Reading<T> {
   readonly value: T;

@@ -3,9 +3,9 @@
  */
 import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
-import { hangCode, SideProcess } from "../../cluster/side-process.js";
-import { StartError } from "../../cluster/start.js";
-import type { Reader, Reading } from "./files.js";
+import { hangCode, SideProcess } from "../../cluster/side-process.ts";
+import { StartError } from "../../cluster/start.ts";
+import type { Reader, Reading } from "./files.ts";
 
 /** How often the files are read. Secrets of Kubernetes change through links, which no event reports. */
 const everyMs = 1000;

@@ -3,12 +3,12 @@
  */
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findAll } from "../../cluster/backup/find.js";
-import { BackupFolder } from "../../cluster/backup/folder.js";
-import type { NodeConfig } from "../../cluster/config.js";
-import { readIdentity } from "../../cluster/disk/identity.js";
-import { openApart } from "../../cluster/object-store/open.js";
-import { StartError } from "../../cluster/start.js";
+import { findAll } from "../../cluster/backup/find.ts";
+import { BackupFolder } from "../../cluster/backup/folder.ts";
+import type { NodeConfig } from "../../cluster/config.ts";
+import { readIdentity } from "../../cluster/disk/identity.ts";
+import { openApart } from "../../cluster/object-store/open.ts";
+import { StartError } from "../../cluster/start.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

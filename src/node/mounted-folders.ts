@@ -6,11 +6,11 @@
  * is missing later, every call is refused. `folders.json` is a list of the paths of these folders.
  */
 import { join } from "node:path";
-import { anchorName } from "../../cluster/backup/names.js";
-import type { NodeConfig } from "../../cluster/config.js";
-import { readIfThere, replaceFile } from "../../cluster/disk/directory.js";
-import { folderOf } from "../../cluster/object-store/open.js";
-import { HangError, StoreError, type ObjectStore } from "../../cluster/object-store/store.js";
+import { anchorName } from "../../cluster/backup/names.ts";
+import type { NodeConfig } from "../../cluster/config.ts";
+import { readIfThere, replaceFile } from "../../cluster/disk/directory.ts";
+import { folderOf } from "../../cluster/object-store/open.ts";
+import { HangError, StoreError, type ObjectStore } from "../../cluster/object-store/store.ts";
 
 const fileName = "folders.json";
 

@@ -2,8 +2,8 @@
  * The metrics that every process of slct has: its build, and the usual ones of a process and of Node.js.
  */
 import { collectDefaultMetrics, Gauge, type Registry } from "prom-client";
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import { release } from "../../protocol/release.js";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import { release } from "../../protocol/release.ts";
 
 export function measureProcess(registry: Registry): void {
   collectDefaultMetrics({ register: registry });

@@ -1,10 +1,10 @@
 /**
  * The text of the alarm `store_failing`, and the watch over the stores from which it comes.
  */
-import { anchorName } from "../../cluster/backup/names.js";
-import { HangError, type ObjectStore } from "../../cluster/object-store/store.js";
-import { watchStore, type WatchedStore } from "../../cluster/object-store/watch.js";
-import { withoutKeys } from "../../cluster/values/names.js";
+import { anchorName } from "../../cluster/backup/names.ts";
+import { HangError, type ObjectStore } from "../../cluster/object-store/store.ts";
+import { watchStore, type WatchedStore } from "../../cluster/object-store/watch.ts";
+import { withoutKeys } from "../../cluster/values/names.ts";
 
 type Flag = "--values-to" | "--backup-to";
 

@@ -3,16 +3,16 @@
  * of each mounted folder, and the watch behind the alarm `store_failing`.
  */
 import { resolve, sep } from "node:path";
-import { ownValuesName } from "../../cluster/disk/directory.js";
-import { folderOf, openApart, openObjectStore } from "../../cluster/object-store/open.js";
-import { StoreError } from "../../cluster/object-store/store.js";
-import type { BackupKey } from "../../cluster/backup/seal.js";
-import type { NodeConfig } from "../../cluster/config.js";
-import type { StoreAccess } from "../../cluster/settings/stores.js";
-import { settingRows } from "../../protocol/http/config.js";
-import { readBackupKeys } from "./backup-keys.js";
-import { withMountCheck } from "./mounted-folders.js";
-import type { StoreAlarm } from "./store-alarm.js";
+import { ownValuesName } from "../../cluster/disk/directory.ts";
+import { folderOf, openApart, openObjectStore } from "../../cluster/object-store/open.ts";
+import { StoreError } from "../../cluster/object-store/store.ts";
+import type { BackupKey } from "../../cluster/backup/seal.ts";
+import type { NodeConfig } from "../../cluster/config.ts";
+import type { StoreAccess } from "../../cluster/settings/stores.ts";
+import { settingRows } from "../../protocol/http/config.ts";
+import { readBackupKeys } from "./backup-keys.ts";
+import { withMountCheck } from "./mounted-folders.ts";
+import type { StoreAlarm } from "./store-alarm.ts";
 
 /** The options of stores that belong to one node, and not to its cluster. */
 export interface StoreOptions extends Pick<StoreAccess, "writesLocal" | "backupIntervalMs"> {

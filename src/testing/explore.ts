@@ -5,13 +5,13 @@
  *
  * Every run has its own test cluster.
  */
-import type { Duration } from "../../sdk/values/duration.js";
-import type { WorkerOptions } from "../../sdk/worker/options.js";
-import { queuesOf } from "../../sdk/library/activity.js";
-import type { AnyDefinition } from "../../sdk/workflow/definition.js";
-import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.js";
-import { Run } from "./run.js";
-import { createTestCluster, type TestCluster } from "./test-cluster.js";
+import type { Duration } from "../../sdk/values/duration.ts";
+import type { WorkerOptions } from "../../sdk/worker/options.ts";
+import { queuesOf } from "../../sdk/library/activity.ts";
+import type { AnyDefinition } from "../../sdk/workflow/definition.ts";
+import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.ts";
+import { Run } from "./run.ts";
+import { createTestCluster, type TestCluster } from "./test-cluster.ts";
 
 type Runs = NonNullable<WorkerOptions["workflows"]>;
 

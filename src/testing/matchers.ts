@@ -3,13 +3,13 @@
  *
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
-import { caseOps } from "../../protocol/http/case-ops.js";
-import type { Json, StateOut } from "../../protocol/http/responses.js";
-import { isDoneData } from "../../runs/format/format.js";
-import { labelOfBodies } from "../../runs/format/operation.js";
-import { nameOf, type ChannelLike } from "../../sdk/values/channel.js";
-import { cancelSelect } from "../../protocol/frozen/names.js";
-import type { WrittenError } from "../../runs/format/run.js";
+import { caseOps } from "../../protocol/http/case-ops.ts";
+import type { Json, StateOut } from "../../protocol/http/responses.ts";
+import { isDoneData } from "../../runs/format/format.ts";
+import { labelOfBodies } from "../../runs/format/operation.ts";
+import { nameOf, type ChannelLike } from "../../sdk/values/channel.ts";
+import { cancelSelect } from "../../protocol/frozen/names.ts";
+import type { WrittenError } from "../../runs/format/run.ts";
 
 /** Cases of a select in which a run waits. */
 export interface Blocked {

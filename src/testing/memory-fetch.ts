@@ -6,8 +6,8 @@
  */
 import { Agent, type Server } from "node:http";
 import { duplexPair, type Duplex } from "node:stream";
-import type { Fetch } from "../../sdk/client/http/exchange.js";
-import { fetchThrough } from "../../sdk/client/http/node-http.js";
+import type { Fetch } from "../../sdk/client/http/exchange.ts";
+import { fetchThrough } from "../../sdk/client/http/node-http.ts";
 
 export interface MemoryFetch {
   readonly fetch: Fetch;

@@ -4,7 +4,7 @@
  * `7!3b,5a` means the random schedule 7, a worker that dies before its third commit arrives, and one that dies after
  * the fifth is stored.
  */
-import { Random } from "../../runs/format/random.js";
+import { Random } from "../../runs/format/random.ts";
 
 /** What can go wrong, by the character that a plan has for it. `what` is for example `"step charge" of order/17`. */
 export const faultTexts = {

@@ -1,14 +1,14 @@
 /**
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
-import { isDoneData, isRunData } from "../../runs/format/format.js";
-import type { RunContext, StepContext } from "../../sdk/workflow/context.js";
-import { callSite } from "../../sdk/workflow/guard/sites.js";
-import { extended, type OwnContext } from "../../sdk/workflow/replay/instance.js";
-import type { AnyDefinition } from "../../sdk/workflow/definition.js";
-import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
-import type { Fault, SentRequest } from "./test-cluster.js";
-import { nextTurn } from "./virtual-time.js";
+import { isDoneData, isRunData } from "../../runs/format/format.ts";
+import type { RunContext, StepContext } from "../../sdk/workflow/context.ts";
+import { callSite } from "../../sdk/workflow/guard/sites.ts";
+import { extended, type OwnContext } from "../../sdk/workflow/replay/instance.ts";
+import type { AnyDefinition } from "../../sdk/workflow/definition.ts";
+import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.ts";
+import type { Fault, SentRequest } from "./test-cluster.ts";
+import { nextTurn } from "./virtual-time.ts";
 
 /** The longest delay of a request, in turns of the event loop. */
 const heldTurnsMax = 4;

@@ -6,27 +6,27 @@
  */
 import { pino } from "pino";
 import { Registry } from "prom-client";
-import { present } from "../../protocol/frozen/present.js";
-import { TokenList } from "../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { defaultLimits } from "../../api/rules.js";
-import { createServer } from "../../api/server.js";
-import { createClient, type Client, type ClientOptions } from "../../sdk/client.js";
-import { heldCodecs } from "../../sdk/client/clock.js";
-import { codecList } from "../../sdk/values/codecs/codec.js";
-import { SlctError } from "../../sdk/values/errors.js";
-import { durationMs, unambiguous, type Duration } from "../../sdk/values/duration.js";
-import type { Fetch } from "../../sdk/client/http/exchange.js";
-import { never } from "../../sdk/workflow/steps/step.js";
-import type { WorkerOptions } from "../../sdk/worker/options.js";
-import { worker, type Worker } from "../../sdk/worker/worker.js";
-import { waitsText } from "./matchers.js";
-import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
-import { MemoryNode } from "./memory-node.js";
-import { chanceOf } from "./plan.js";
-import { TestValueStore } from "./value-store.js";
-import { nextMillisecond, nextTurn, processorMs, realMs, VirtualTime } from "./virtual-time.js";
-import { WorkerClock } from "./worker-clock.js";
+import { present } from "../../protocol/frozen/present.ts";
+import { TokenList } from "../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../api/access/tokens.ts";
+import { defaultLimits } from "../../api/rules.ts";
+import { createServer } from "../../api/server.ts";
+import { createClient, type Client, type ClientOptions } from "../../sdk/client.ts";
+import { heldCodecs } from "../../sdk/client/clock.ts";
+import { codecList } from "../../sdk/values/codecs/codec.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
+import { durationMs, unambiguous, type Duration } from "../../sdk/values/duration.ts";
+import type { Fetch } from "../../sdk/client/http/exchange.ts";
+import { never } from "../../sdk/workflow/steps/step.ts";
+import type { WorkerOptions } from "../../sdk/worker/options.ts";
+import { worker, type Worker } from "../../sdk/worker/worker.ts";
+import { waitsText } from "./matchers.ts";
+import { memoryFetch, type MemoryFetch } from "./memory-fetch.ts";
+import { MemoryNode } from "./memory-node.ts";
+import { chanceOf } from "./plan.ts";
+import { TestValueStore } from "./value-store.ts";
+import { nextMillisecond, nextTurn, processorMs, realMs, VirtualTime } from "./virtual-time.ts";
+import { WorkerClock } from "./worker-clock.ts";
 
 /** Options of {@link createTestCluster}. */
 export interface TestClusterOptions {

@@ -1,10 +1,10 @@
 /**
  * The store for large values of a test cluster, and who waits for it while it is down.
  */
-import { retryAfterSeconds } from "../../api/problem.js";
-import type { ValueStore } from "../../cluster/node.js";
-import { openValueStore } from "../../cluster/values/value-store.js";
-import { openMemory } from "../../cluster/object-store/memory.js";
+import { retryAfterSeconds } from "../../api/problem.ts";
+import type { ValueStore } from "../../cluster/node.ts";
+import { openValueStore } from "../../cluster/values/value-store.ts";
+import { openMemory } from "../../cluster/object-store/memory.ts";
 
 const owner = { clusterId: "test", mark: "0".repeat(16) };
 

@@ -2,9 +2,9 @@
  * Time that stands still until a test moves it. All timers of the engine, requests, clients and workers are in one
  * queue. The real timers of the machine are here too.
  */
-import type { Time } from "../../cluster/environment.js";
-import type { Clock } from "../../sdk/client/clock.js";
-import { Sorted } from "./sorted.js";
+import type { Time } from "../../cluster/environment.ts";
+import type { Clock } from "../../sdk/client/clock.ts";
+import { Sorted } from "./sorted.ts";
 
 // The real timers are taken before a test can replace the global ones by faked ones.
 const { setImmediate: soon, setTimeout: later } = globalThis;

@@ -2,7 +2,7 @@
  * The clock of one worker in a test cluster. Virtual time waits for running steps, so a step that hangs could never reach its
  * `timeout` or `heartbeat`. This clock finds such steps by the real time that they take, and virtual time then goes on without them.
  */
-import type { Clock } from "../../sdk/client/clock.js";
+import type { Clock } from "../../sdk/client/clock.ts";
 
 /** A healthy step may need so much real time on a busy machine, however short its limit is. */
 const realMsMin = 1000;

@@ -3,10 +3,10 @@
  * and speaks to whatever {@link aimAt} names: test/e2e/alone/api.test.ts runs the same ones on three nodes.
  */
 import { afterAll, beforeAll } from "vitest";
-import { aimAt } from "./behaviour/client.js";
-import { startLocalServer } from "./local-server.js";
-import type { LocalServer } from "./local-server.js";
-import "./behaviour/suites.js";
+import { aimAt } from "./behaviour/client.ts";
+import { startLocalServer } from "./local-server.ts";
+import type { LocalServer } from "./local-server.ts";
+import "./behaviour/suites.ts";
 
 let server: LocalServer;
 beforeAll(async () => {

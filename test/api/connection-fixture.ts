@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { request, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { onTestFinished, vi } from "vitest";
-import type { ApiOptions } from "../../api/server.js";
-import { connectionPath, connectionProtocol, headLine, isNodeHead } from "../../protocol/http/connection.js";
-import { MessageReader, responseLimits, type HeaderValues } from "../../protocol/http/connection.js";
-import { startLocalServer } from "./local-server.js";
+import type { ApiOptions } from "../../api/server.ts";
+import { connectionPath, connectionProtocol, headLine, isNodeHead } from "../../protocol/http/connection.ts";
+import { MessageReader, responseLimits, type HeaderValues } from "../../protocol/http/connection.ts";
+import { startLocalServer } from "./local-server.ts";
 
 export const until = <T>(holds: () => T | Promise<T>) => vi.waitUntil(holds, { interval: 2, timeout: 30_000 });
 

@@ -2,10 +2,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { TokenList } from "../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { isFromThisMachine } from "../../api/access/page-guard.js";
-import { startLocalServer } from "./local-server.js";
+import { TokenList } from "../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../api/access/tokens.ts";
+import { isFromThisMachine } from "../../api/access/page-guard.ts";
+import { startLocalServer } from "./local-server.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-console-"));
 const consoleDir = join(dir, "console");

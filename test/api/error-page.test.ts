@@ -1,11 +1,11 @@
 /** The `type` of an error leads to its explanation. */
 import { afterAll, expect, test } from "vitest";
-import { TokenList } from "../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { problems } from "../../api/error-table.js";
-import { errorCodes } from "../../protocol/errors.js";
-import type { ProblemOut } from "../../protocol/http/responses.js";
-import { startLocalServer } from "./local-server.js";
+import { TokenList } from "../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../api/access/tokens.ts";
+import { problems } from "../../api/error-table.ts";
+import { errorCodes } from "../../protocol/errors.ts";
+import type { ProblemOut } from "../../protocol/http/responses.ts";
+import { startLocalServer } from "./local-server.ts";
 
 const tokens = new TokenList();
 tokens.use(parseTokens(`ops admin ${hashOf("secret")}`));

@@ -2,10 +2,10 @@
  * Errors as clients see them, and as the node counts and logs them.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { SlctError } from "../../protocol/errors.js";
-import { Client, expectProblem, statePath, unique } from "./behaviour/client.js";
-import { startLocalServer } from "./local-server.js";
-import type { LocalServer } from "./local-server.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { Client, expectProblem, statePath, unique } from "./behaviour/client.ts";
+import { startLocalServer } from "./local-server.ts";
+import type { LocalServer } from "./local-server.ts";
 
 let server: LocalServer;
 beforeAll(async () => {

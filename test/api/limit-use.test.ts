@@ -1,6 +1,6 @@
 /** Who uses a limit and who waits at it, and the finding for a limit of 0. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { TokenFixture } from "./token-fixture.js";
+import { TokenFixture } from "./token-fixture.ts";
 
 describe("the use of a limit", () => {
   const api = new TokenFixture();

@@ -1,13 +1,13 @@
 /**
  * The node in memory on the real clock, with backups and the responses of a cluster of one to changes of its members.
  */
-import { systemTime, type Time } from "../../cluster/environment.js";
-import type { Node } from "../../cluster/node.js";
-import { Backups } from "../../cluster/snapshots/backups.js";
-import { MemoryNode } from "../../src/testing/memory-node.js";
-import { SlctError } from "../../protocol/errors.js";
-import type { Settings } from "../../select/types.js";
-import { readViewOf } from "../cluster/snapshots/read-view.js";
+import { systemTime, type Time } from "../../cluster/environment.ts";
+import type { Node } from "../../cluster/node.ts";
+import { Backups } from "../../cluster/snapshots/backups.ts";
+import { MemoryNode } from "../../src/testing/memory-node.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import type { Settings } from "../../select/types.ts";
+import { readViewOf } from "../cluster/snapshots/read-view.ts";
 
 /** The longest delay that `setTimeout` takes. A node that wakes up too early waits again. */
 const delayMsMax = 0x7fffffff;

@@ -6,12 +6,12 @@ import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pino } from "pino";
 import { Registry } from "prom-client";
-import { defaultLimits } from "../../api/rules.js";
-import { createServer } from "../../api/server.js";
-import type { ApiOptions } from "../../api/server.js";
-import { SlctError } from "../../protocol/errors.js";
-import type { Settings } from "../../select/types.js";
-import { openLocalNode, type LocalNode } from "./local-node.js";
+import { defaultLimits } from "../../api/rules.ts";
+import { createServer } from "../../api/server.ts";
+import type { ApiOptions } from "../../api/server.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import type { Settings } from "../../select/types.ts";
+import { openLocalNode, type LocalNode } from "./local-node.ts";
 
 export interface LocalServer {
   readonly node: LocalNode;

@@ -11,11 +11,11 @@ import { join } from "node:path";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { defaultLimits } from "../../api/rules.js";
-import { createServer } from "../../api/server.js";
-import { openMember, type LocalNode } from "../cluster/local-member.js";
-import { Network } from "../cluster/network.js";
-import { Client, expectProblem } from "./behaviour/client.js";
+import { defaultLimits } from "../../api/rules.ts";
+import { createServer } from "../../api/server.ts";
+import { openMember, type LocalNode } from "../cluster/local-member.ts";
+import { Network } from "../cluster/network.ts";
+import { Client, expectProblem } from "./behaviour/client.ts";
 
 const ids = ["n1", "n2", "n3"];
 const network = new Network();

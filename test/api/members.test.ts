@@ -2,10 +2,10 @@
  * Requests that change the members, as far as the API decides about them. What they do: test/faults/cluster/members/changes.test.ts.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { SlctError } from "../../protocol/errors.js";
-import { Client, expectProblem } from "./behaviour/client.js";
-import { startLocalServer } from "./local-server.js";
-import type { LocalServer } from "./local-server.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { Client, expectProblem } from "./behaviour/client.ts";
+import { startLocalServer } from "./local-server.ts";
+import type { LocalServer } from "./local-server.ts";
 
 let server: LocalServer;
 beforeAll(async () => {

@@ -4,10 +4,10 @@
 import { basename } from "node:path";
 import { Ajv } from "ajv";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openapi, schemas, type ResponseName } from "../../api/contract.js";
-import { Client, parked, ready, recv, select, send, statePath, unique } from "./behaviour/client.js";
-import { startLocalServer } from "./local-server.js";
-import type { LocalServer } from "./local-server.js";
+import { openapi, schemas, type ResponseName } from "../../api/contract.ts";
+import { Client, parked, ready, recv, select, send, statePath, unique } from "./behaviour/client.ts";
+import { startLocalServer } from "./local-server.ts";
+import type { LocalServer } from "./local-server.ts";
 
 interface Operation {
   readonly operationId: string;

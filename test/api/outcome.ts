@@ -1,7 +1,7 @@
 /**
  * What a function that may refuse comes to.
  */
-import { SlctError } from "../../protocol/errors.js";
+import { SlctError } from "../../protocol/errors.ts";
 
 /** The value, or the code of the refusal. */
 export function outcome<T>(run: () => T): T | string {

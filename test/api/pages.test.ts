@@ -1,10 +1,10 @@
 /** The pages of the manual that are generated from the tables of the API. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { httpErrorsPage } from "../../tools/reference/http-errors.js";
-import { withMaximumSizes } from "../../tools/reference/maximum-sizes.js";
-import { problemsPage } from "../../tools/reference/problems-page.js";
-import { routesPage } from "../../tools/reference/routes.js";
+import { httpErrorsPage } from "../../tools/reference/http-errors.ts";
+import { withMaximumSizes } from "../../tools/reference/maximum-sizes.ts";
+import { problemsPage } from "../../tools/reference/problems-page.ts";
+import { routesPage } from "../../tools/reference/routes.ts";
 
 const fileOf = (path: string) => new URL(`../../${path}`, import.meta.url);
 

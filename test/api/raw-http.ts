@@ -4,7 +4,7 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "vitest";
-import { newestVersion } from "../../protocol/frozen/versions.js";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
 
 export interface RawResponse {
   /** 0: the connection was closed without a response. */

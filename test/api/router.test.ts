@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { knownMethods, routeFinder } from "../../api/router.js";
-import { routes } from "../../api/routes.js";
+import { knownMethods, routeFinder } from "../../api/router.ts";
+import { routes } from "../../api/routes.ts";
 
 const names = ["a", "poll", "a%2Fb", "%zz", ":", ":id", "", "a#b", "a#", "a b", "a\u00a0"];
 const urls = [...new Set(routes.map(({ path }) => path))].flatMap((path) =>

@@ -10,9 +10,9 @@ import {
   workflow,
   type RunContext,
   type WorkerOptions,
-} from "../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
-import { ask, change, run } from "./run-fixture.js";
+} from "../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { ask, change, run } from "./run-fixture.ts";
 
 useTestCluster({ namespace: "shop" });
 

@@ -4,11 +4,11 @@
  */
 import { Ajv } from "ajv";
 import { expect } from "vitest";
-import { openapi } from "../../api/contract.js";
-import type { ProblemOut } from "../../protocol/http/responses.js";
-import type { FindingsOut } from "../../protocol/http/inspection.js";
-import type { RetryOut, RunOut, RunsChangedOut, RunsOut, TimelineOut } from "../../protocol/http/runs.js";
-import { cluster } from "../sdk/cluster-fixture.js";
+import { openapi } from "../../api/contract.ts";
+import type { ProblemOut } from "../../protocol/http/responses.ts";
+import type { FindingsOut } from "../../protocol/http/inspection.ts";
+import type { RetryOut, RunOut, RunsChangedOut, RunsOut, TimelineOut } from "../../protocol/http/runs.ts";
+import { cluster } from "../sdk/cluster-fixture.ts";
 
 type Body = Partial<RunOut & RunsOut & TimelineOut & RetryOut & RunsChangedOut & FindingsOut & ProblemOut>;
 

@@ -1,10 +1,10 @@
 /** A node ends the attempts of a worker that has only HTTP, and the SDK ends its own. Both must store the same. */
 import { expect, test } from "vitest";
-import { Random } from "../../runs/format/random.js";
-import type { TaskOut } from "../../protocol/http/runs.js";
-import { activity, Failure, implement, type Activity } from "../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
-import { change } from "./run-fixture.js";
+import { Random } from "../../runs/format/random.ts";
+import type { TaskOut } from "../../protocol/http/runs.ts";
+import { activity, Failure, implement, type Activity } from "../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { change } from "./run-fixture.ts";
 
 useTestCluster({ namespace: "shop" });
 

@@ -1,7 +1,7 @@
 /** `Make` in a select without a state, with which a signal is one request. */
 import { expect, test } from "vitest";
-import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
-import { ask } from "./run-fixture.js";
+import { cluster, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { ask } from "./run-fixture.ts";
 
 useTestCluster({ namespace: "shop" });
 

@@ -5,16 +5,16 @@ import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { TokenList } from "../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { defaultLimits } from "../../api/rules.js";
-import type { ApiOptions } from "../../api/server.js";
-import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.js";
-import { Sessions } from "../../api/sessions/sessions.js";
-import { headLine } from "../../protocol/http/connection.js";
-import { ask, begin, RawWorker } from "../host/raw-worker.js";
-import { rawConnection, requestText, until } from "./connection-fixture.js";
-import { startLocalServer } from "./local-server.js";
+import { TokenList } from "../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../api/access/tokens.ts";
+import { defaultLimits } from "../../api/rules.ts";
+import type { ApiOptions } from "../../api/server.ts";
+import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.ts";
+import { Sessions } from "../../api/sessions/sessions.ts";
+import { headLine } from "../../protocol/http/connection.ts";
+import { ask, begin, RawWorker } from "../host/raw-worker.ts";
+import { rawConnection, requestText, until } from "./connection-fixture.ts";
+import { startLocalServer } from "./local-server.ts";
 
 /** It takes nothing while it is held, like a thread that is busy. */
 class SlowHost implements SessionHost {

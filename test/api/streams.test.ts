@@ -1,9 +1,9 @@
 /** The route of docs/api/runs.md. Who may use it: access.test.ts. */
 import { expect, test } from "vitest";
-import type { StreamOut } from "../../runs/format/values/streams.js";
-import { channel, encrypted, workflow } from "../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
-import { ask, run } from "./run-fixture.js";
+import type { StreamOut } from "../../runs/format/values/streams.ts";
+import { channel, encrypted, workflow } from "../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { ask, run } from "./run-fixture.ts";
 
 useTestCluster({ namespace: "shop" });
 

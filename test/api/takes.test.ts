@@ -1,6 +1,6 @@
 /** Limits and takes on the wire. test/select has their rules. */
 import { expect, test } from "vitest";
-import { TokenFixture } from "./token-fixture.js";
+import { TokenFixture } from "./token-fixture.ts";
 
 const api = new TokenFixture();
 const ask = (request: string, body?: object) => (api.use({}), api.ask("ops", request, body));

@@ -2,10 +2,10 @@
  * An API with tokens that a test can change. The text of a token is its name, or `name#2` for a second one of that name.
  */
 import { afterEach, beforeEach, onTestFinished, vi } from "vitest";
-import type { Settings } from "../../select/types.js";
-import { TokenList } from "../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { startLocalServer, type LocalServer } from "./local-server.js";
+import type { Settings } from "../../select/types.ts";
+import { TokenList } from "../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../api/access/tokens.ts";
+import { startLocalServer, type LocalServer } from "./local-server.ts";
 
 export interface Responded {
   readonly status: number;

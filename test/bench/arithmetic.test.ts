@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { longestGap, median, percentile, summarize } from "../../tools/bench/load/statistics.js";
-import { bucketsOf, longest } from "../../tools/bench/load/histograms.js";
-import { spent } from "../../tools/bench/measure.js";
-import { parseOptions } from "../../tools/bench/options.js";
-import { sizesOf } from "../../tools/bench/runs/scale-scenarios.js";
-import { deviations } from "../../tools/bench/slct.js";
-import { metric } from "../../tools/bench/load/usage.js";
-import { compare } from "../../tools/bench/turns.js";
-import { contains } from "../../tools/bench/load/workload.js";
+import { longestGap, median, percentile, summarize } from "../../tools/bench/load/statistics.ts";
+import { bucketsOf, longest } from "../../tools/bench/load/histograms.ts";
+import { spent } from "../../tools/bench/measure.ts";
+import { parseOptions } from "../../tools/bench/options.ts";
+import { sizesOf } from "../../tools/bench/runs/scale-scenarios.ts";
+import { deviations } from "../../tools/bench/slct.ts";
+import { metric } from "../../tools/bench/load/usage.ts";
+import { compare } from "../../tools/bench/turns.ts";
+import { contains } from "../../tools/bench/load/workload.ts";
 
 describe("times", () => {
   const hundred = Array.from({ length: 100 }, (_, n) => 100 - n);

@@ -2,7 +2,7 @@
 import { createServer, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { Connection } from "../../tools/bench/load/connection.js";
+import { Connection } from "../../tools/bench/load/connection.ts";
 
 const loopback = "127.0.0.1";
 const toClose: (() => void)[] = [];

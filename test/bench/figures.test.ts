@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { mergeFigures, tables, type Figure } from "../../tools/bench/figures.js";
-import { judgedRows } from "../../tools/bench/targets.js";
+import { mergeFigures, tables, type Figure } from "../../tools/bench/figures.ts";
+import { judgedRows } from "../../tools/bench/targets.ts";
 
 const of = (kind: Figure["kind"], name: string, values: Figure["values"]): Figure => ({
   kind,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { closedLoop, drainMs, openLoop, Samples, type Clock } from "../../tools/bench/load/loops.js";
+import { closedLoop, drainMs, openLoop, Samples, type Clock } from "../../tools/bench/load/loops.ts";
 
 /** A manual clock. It advances only when all running work waits for it. */
 class Time implements Clock {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { excesses, perUnit, type Span } from "../../tools/meter/counts.js";
+import { excesses, perUnit, type Span } from "../../tools/meter/counts.ts";
 
 /** A span with `units` of work, in which an idle cost comes in each second. */
 function span(seconds: number, units: number): Span {

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { diskBytes } from "../../tools/bench/load/usage.js";
+import { diskBytes } from "../../tools/bench/load/usage.ts";
 
 const makesAndDeletesFolders = `
   const { mkdirSync, rmSync } = require("node:fs");

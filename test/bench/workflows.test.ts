@@ -1,10 +1,10 @@
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { sum } from "../../tools/bench/load/statistics.js";
-import { WrongResponse } from "../../tools/bench/load/workload.js";
-import { parseOptions } from "../../tools/bench/options.js";
-import { growth } from "../../tools/bench/runs/kept-runs.js";
-import { ratios } from "../../tools/bench/runs/workflows.js";
+import { sum } from "../../tools/bench/load/statistics.ts";
+import { WrongResponse } from "../../tools/bench/load/workload.ts";
+import { parseOptions } from "../../tools/bench/options.ts";
+import { growth } from "../../tools/bench/runs/kept-runs.ts";
+import { ratios } from "../../tools/bench/runs/workflows.ts";
 import {
   advance,
   cartAfter,
@@ -13,9 +13,9 @@ import {
   stepPageLength,
   type Engine,
   type Input,
-} from "../../tools/bench/workflows/engine.js";
-import { measureRound } from "../../tools/bench/workflows/round.js";
-import { workflowLoads } from "../../tools/bench/workflows/workloads.js";
+} from "../../tools/bench/workflows/engine.ts";
+import { measureRound } from "../../tools/bench/workflows/round.ts";
+import { workflowLoads } from "../../tools/bench/workflows/workloads.ts";
 
 /** An engine in memory that applies each step and each signal `times` times. */
 function engine(times: number): Engine {

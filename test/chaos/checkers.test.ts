@@ -1,18 +1,18 @@
 /** Each checker accepts correct results, and reports wrong ones with the right kind of violation. */
 import { describe, expect, test } from "vitest";
-import { checkAppends, findCycle, type AppendOperation } from "../../tools/chaos/checks/append-graph.js";
-import { History, type Operation } from "../../tools/chaos/checks/history.js";
-import { checkOrder } from "../../tools/chaos/checks/order.js";
-import type { Violation } from "../../tools/chaos/workload.js";
-import { checkBank } from "../../tools/chaos/workloads/bank.js";
-import { checkCallbacks, stepsEach } from "../../tools/chaos/workloads/callbacks.js";
-import { checkCreates } from "../../tools/chaos/workloads/creates.js";
-import { checkLeases, type Holding } from "../../tools/chaos/workloads/leases.js";
-import { checkQueue, type Received, type Sent } from "../../tools/chaos/workloads/queue.js";
-import { checkRace } from "../../tools/chaos/workloads/race.js";
-import { checkRegister } from "../../tools/chaos/workloads/register.js";
-import { checkRendezvous } from "../../tools/chaos/workloads/rendezvous.js";
-import { checkTimers, type Firing } from "../../tools/chaos/workloads/timers.js";
+import { checkAppends, findCycle, type AppendOperation } from "../../tools/chaos/checks/append-graph.ts";
+import { History, type Operation } from "../../tools/chaos/checks/history.ts";
+import { checkOrder } from "../../tools/chaos/checks/order.ts";
+import type { Violation } from "../../tools/chaos/workload.ts";
+import { checkBank } from "../../tools/chaos/workloads/bank.ts";
+import { checkCallbacks, stepsEach } from "../../tools/chaos/workloads/callbacks.ts";
+import { checkCreates } from "../../tools/chaos/workloads/creates.ts";
+import { checkLeases, type Holding } from "../../tools/chaos/workloads/leases.ts";
+import { checkQueue, type Received, type Sent } from "../../tools/chaos/workloads/queue.ts";
+import { checkRace } from "../../tools/chaos/workloads/race.ts";
+import { checkRegister } from "../../tools/chaos/workloads/register.ts";
+import { checkRendezvous } from "../../tools/chaos/workloads/rendezvous.ts";
+import { checkTimers, type Firing } from "../../tools/chaos/workloads/timers.ts";
 
 const kinds = (found: readonly Violation[]) => found.map(({ kind }) => kind);
 

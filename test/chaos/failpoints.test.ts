@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
-import { strikeAt } from "../../tools/chaos/arming.js";
-import { armFailpoints, failpoint, sites } from "../../cluster/failpoint.js";
-import { listFiles, root } from "../tidy/sources.js";
+import { strikeAt } from "../../tools/chaos/arming.ts";
+import { armFailpoints, failpoint, sites } from "../../cluster/failpoint.ts";
+import { listFiles, root } from "../tidy/sources.ts";
 
 const textOf = (path: string) => readFileSync(join(root, path), "utf8");
 afterEach(() => armFailpoints(undefined));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { judge } from "../../tools/chaos/checks/convergence.js";
-import { foundDamage, hadReason } from "../../tools/chaos/own-end.js";
+import { judge } from "../../tools/chaos/checks/convergence.ts";
+import { foundDamage, hadReason } from "../../tools/chaos/own-end.ts";
 
 describe("replicas", () => {
   const node = (ID: string, Index: number, Hash: string) => ({ ID, StateHash: { Index, Hash } });

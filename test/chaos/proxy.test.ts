@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { Proxy, type LinkRule } from "../../tools/chaos/network/proxy.js";
-import { Random } from "../../tools/random.js";
+import { Proxy, type LinkRule } from "../../tools/chaos/network/proxy.ts";
+import { Random } from "../../tools/random.ts";
 
 const host = "127.0.0.1";
 const closers: (() => unknown)[] = [];

@@ -1,7 +1,7 @@
 /** The checks of the soak test find what they are for. */
 import { expect, test } from "vitest";
-import { checkConcurrency, checkRate, checkSteps, firstAttempts } from "../../tools/soak/checks.js";
-import { checkGrowth } from "../../tools/soak/usage.js";
+import { checkConcurrency, checkRate, checkSteps, firstAttempts } from "../../tools/soak/checks.ts";
+import { checkGrowth } from "../../tools/soak/usage.ts";
 
 /** `step:key:run`, 400 ms apart. */
 const effectsOf = (text: string) =>

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { expect, test } from "vitest";
-import { listFiles, root } from "../tidy/sources.js";
+import { listFiles, root } from "../tidy/sources.ts";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { listFiles, root } from "../tidy/sources.js";
+import { listFiles, root } from "../tidy/sources.ts";
 
 test("no page installs slct by a name that is not ours", () => {
   const byName = /(npm (install|i|add)|pip install)( -[\w-]+)* "?slct(-sdk)?(?![\w./-])/;

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { format, resolveConfig } from "prettier";
 import { expect, test } from "vitest";
-import { openapiDocument } from "../../tools/reference/openapi/document.js";
+import { openapiDocument } from "../../tools/reference/openapi/document.ts";
 
 test("api/openapi.json is up to date (REWRITE=1 rewrites it)", async () => {
   const filepath = fileURLToPath(new URL("../../api/openapi.json", import.meta.url));

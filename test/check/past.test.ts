@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { mentionsOfPast, releases } from "../tidy/past.js";
-import { listFiles, root } from "../tidy/sources.js";
+import { mentionsOfPast, releases } from "../tidy/past.ts";
+import { listFiles, root } from "../tidy/sources.ts";
 
 const [first = ""] = releases;
 const mentions = [

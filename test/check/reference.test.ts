@@ -5,12 +5,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { codeRows } from "../../tools/reference/error-codes.js";
-import { undecidedCodes } from "../../runs/views/outcome.js";
-import { referencePages } from "../../tools/reference/pages.js";
-import { codesIn } from "../../tools/reference/thrown-codes.js";
-import { errorCodes } from "../../protocol/errors.js";
-import { listFiles, root } from "../tidy/sources.js";
+import { codeRows } from "../../tools/reference/error-codes.ts";
+import { undecidedCodes } from "../../runs/views/outcome.ts";
+import { referencePages } from "../../tools/reference/pages.ts";
+import { codesIn } from "../../tools/reference/thrown-codes.ts";
+import { errorCodes } from "../../protocol/errors.ts";
+import { listFiles, root } from "../tidy/sources.ts";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findTitles, idsOf, readCatalogue, scenarios, sdkRows } from "../scenarios/catalogue.js";
-import { judge, proofsOf, tableOf } from "../scenarios/verdict.js";
+import { findTitles, idsOf, readCatalogue, scenarios, sdkRows } from "../scenarios/catalogue.ts";
+import { judge, proofsOf, tableOf } from "../scenarios/verdict.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 

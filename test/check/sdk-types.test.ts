@@ -1,7 +1,7 @@
 /** How the package looks to the TypeScript compiler of a project that has installed it. */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { compile } from "../sdk/consumer.js";
+import { compile } from "../sdk/consumer.ts";
 
 const bundler = { module: "esnext", moduleResolution: "bundler", noEmit: true };
 

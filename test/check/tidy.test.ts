@@ -5,9 +5,9 @@ import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import ts from "typescript";
 import { describe, expect, test } from "vitest";
-import { kindMembers } from "../../runs/format/format.js";
-import { cycles, violations } from "../tidy/matrix.js";
-import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "../tidy/sources.js";
+import { kindMembers } from "../../runs/format/format.ts";
+import { cycles, violations } from "../tidy/matrix.ts";
+import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "../tidy/sources.ts";
 
 const sources = listFiles("*.ts", "*.tsx").map(readSource);
 const functionLinesMax = 70;

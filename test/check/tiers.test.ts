@@ -3,10 +3,10 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { expect, test } from "vitest";
-import { listFiles, root } from "../tidy/sources.js";
-import { cpuReport } from "../cpu-report.js";
-import { longFiles } from "../long-files.js";
-import { globsOf, tiers } from "../tiers.js";
+import { listFiles, root } from "../tidy/sources.ts";
+import { cpuReport } from "../cpu-report.ts";
+import { longFiles } from "../long-files.ts";
+import { globsOf, tiers } from "../tiers.ts";
 
 function vitest(args: readonly string[], variables: Record<string, string> = {}) {
   const env = { ...process.env, NO_COLOR: "1", ...variables };

@@ -5,12 +5,12 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { StoreError } from "../../cluster/object-store/store.js";
-import { exitCodeOf, exits, messageOf, UsageError } from "../../src/cli/errors.js";
-import { readJson, valueOf, writeJson } from "../../src/cli/output/json.js";
-import { placeOf, writeContexts } from "../../src/cli/settings.js";
-import { ageText, aligned, visible } from "../../src/cli/output/text.js";
-import { SlctError } from "../../sdk/client.js";
+import { StoreError } from "../../cluster/object-store/store.ts";
+import { exitCodeOf, exits, messageOf, UsageError } from "../../src/cli/errors.ts";
+import { readJson, valueOf, writeJson } from "../../src/cli/output/json.ts";
+import { placeOf, writeContexts } from "../../src/cli/settings.ts";
+import { ageText, aligned, visible } from "../../src/cli/output/text.ts";
+import { SlctError } from "../../sdk/client.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 afterAll(() => rmSync(dir, { recursive: true }));

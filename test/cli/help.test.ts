@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { commandsOf, commandsPage } from "../../tools/reference/commands.js";
-import { notes } from "../../src/cli/help/notes.js";
-import { buildProgram } from "../../src/cli/program.js";
+import { commandsOf, commandsPage } from "../../tools/reference/commands.ts";
+import { notes } from "../../src/cli/help/notes.ts";
+import { buildProgram } from "../../src/cli/program.ts";
 
 const commands = commandsOf(buildProgram());
 

@@ -1,7 +1,7 @@
 /** What `slct init` refuses before it writes a file. */
 import { expect, test } from "vitest";
-import { init } from "../../src/cli/setup/init.js";
-import { emptyHome } from "./invoke.js";
+import { init } from "../../src/cli/setup/init.ts";
+import { emptyHome } from "./invoke.ts";
 
 const origin = { dir: "data", nodeId: "n1", settings: {} };
 

@@ -1,7 +1,7 @@
 /** The command uses the streams, the variables and the `fetch` that it is given. */
 import { afterAll, expect, test } from "vitest";
-import { createTestCluster } from "../../src/testing/testing.js";
-import { invoke } from "./invoke.js";
+import { createTestCluster } from "../../src/testing/testing.ts";
+import { invoke } from "./invoke.ts";
 
 const cluster = createTestCluster();
 const { fetch } = cluster;

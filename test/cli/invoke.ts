@@ -5,8 +5,8 @@ import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
-import type { Invocation } from "../../src/cli/invocation.js";
-import { runCommand } from "../../src/cli/program.js";
+import type { Invocation } from "../../src/cli/invocation.ts";
+import { runCommand } from "../../src/cli/program.ts";
 
 /** It exists only after a command has written there. */
 export const emptyHome = join(tmpdir(), `slct-home-${randomUUID()}`);

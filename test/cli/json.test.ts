@@ -1,7 +1,7 @@
 /** The JSON that a command reads from a file. */
 import { describe, expect, test } from "vitest";
-import { messageOf } from "../../src/cli/errors.js";
-import { inputOf } from "../../src/cli/output/json.js";
+import { messageOf } from "../../src/cli/errors.ts";
+import { inputOf } from "../../src/cli/output/json.ts";
 
 function errorOf(text: string): string {
   try {

@@ -4,11 +4,11 @@
 import { readFileSync } from "node:fs";
 import stringWidth from "string-width";
 import { expect, test } from "vitest";
-import type { RecordOut, RunOut } from "../../protocol/http/runs.js";
-import { traceLines } from "../../runs/format/values/trace.js";
-import { runText } from "../../src/cli/runs/run-text.js";
-import type { Timeline } from "../../src/cli/runs/tree.js";
-import { suggester } from "../../src/cli/output/suggestions.js";
+import type { RecordOut, RunOut } from "../../protocol/http/runs.ts";
+import { traceLines } from "../../runs/format/values/trace.ts";
+import { runText } from "../../src/cli/runs/run-text.ts";
+import type { Timeline } from "../../src/cli/runs/tree.ts";
+import { suggester } from "../../src/cli/output/suggestions.ts";
 
 const zero = Date.UTC(2030, 0, 1);
 const at = (seconds: number) => zero + seconds * 1000;

@@ -2,7 +2,7 @@
  * How the command and the console show references and bytes.
  */
 import { expect, test } from "vitest";
-import { readableJson, referencesIn } from "../../runs/views/value-text.js";
+import { readableJson, referencesIn } from "../../runs/views/value-text.ts";
 
 const $slct = `slctv1~prod~~1~${"0".repeat(24)}~${"0".repeat(64)}`;
 const bytes = (length: number) => ({ $slct: "bytes", base64: Buffer.alloc(length).toString("base64") });

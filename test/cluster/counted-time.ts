@@ -1,5 +1,5 @@
 /** Lets a test see whether a part of a node leaves timers behind. */
-import { systemTime, type Time } from "../../cluster/environment.js";
+import { systemTime, type Time } from "../../cluster/environment.ts";
 
 /**
  * The time of the system, with a count of the timeouts that were set through it and are still to fire.

@@ -1,14 +1,14 @@
 /** A driver with a log in memory. The fixture records everything that the driver applies and sends. */
-import { Driver } from "../../cluster/driver.js";
-import { systemTime } from "../../cluster/environment.js";
-import { MemoryLog } from "../../raft/memory-log.js";
-import { Raft } from "../../raft/raft.js";
-import type { Configuration, Message } from "../../raft/types.js";
-import { encodeEntry, stampEntry } from "../../cluster/codec.js";
-import { configurationOf } from "../raft/messages.js";
-import { nameOf, named } from "./mesh.js";
-import { Engine } from "./engine.js";
-import type { LogStore, Store } from "../../cluster/storage.js";
+import { Driver } from "../../cluster/driver.ts";
+import { systemTime } from "../../cluster/environment.ts";
+import { MemoryLog } from "../../raft/memory-log.ts";
+import { Raft } from "../../raft/raft.ts";
+import type { Configuration, Message } from "../../raft/types.ts";
+import { encodeEntry, stampEntry } from "../../cluster/codec.ts";
+import { configurationOf } from "../raft/messages.ts";
+import { nameOf, named } from "./mesh.ts";
+import { Engine } from "./engine.ts";
+import type { LogStore, Store } from "../../cluster/storage.ts";
 
 interface Write {
   readonly entries: number;

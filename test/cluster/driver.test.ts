@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { readConfiguration } from "../../cluster/members/configuration.js";
-import { encodeEntry, stampEntry } from "../../cluster/codec.js";
-import { accepted, brief, heartbeatResponse, rejected, requestVote, vote } from "../raft/messages.js";
-import { build, open, stamped, turns } from "./driver-fixture.js";
+import { readConfiguration } from "../../cluster/members/configuration.ts";
+import { encodeEntry, stampEntry } from "../../cluster/codec.ts";
+import { accepted, brief, heartbeatResponse, rejected, requestVote, vote } from "../raft/messages.ts";
+import { build, open, stamped, turns } from "./driver-fixture.ts";
 
 it("entries that arrive during a write go into the next write together", async () => {
   const { log, writes, nextWrite, propose, progress, seen } = await open();

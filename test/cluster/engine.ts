@@ -2,15 +2,15 @@
  * The real select engine, with its records in a map. A test decides when each command is applied, and can drop
  * commands.
  */
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import { SlctError } from "../../protocol/errors.js";
-import { VersionedMachine } from "../../migrations/machine.js";
-import type { Command } from "../../select/command.js";
-import type { Applied } from "../../select/outcome.js";
-import type { Settings } from "../../select/types.js";
-import type { Committed } from "../../cluster/node.js";
-import { compareKeys } from "../../select/keys.js";
-import { MapView } from "../../select/view.js";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { VersionedMachine } from "../../migrations/machine.ts";
+import type { Command } from "../../select/command.ts";
+import type { Applied } from "../../select/outcome.ts";
+import type { Settings } from "../../select/types.ts";
+import type { Committed } from "../../cluster/node.ts";
+import { compareKeys } from "../../select/keys.ts";
+import { MapView } from "../../select/view.ts";
 
 interface Queued {
   readonly command: Command;

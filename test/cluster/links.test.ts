@@ -1,6 +1,6 @@
 /** Whole nodes in one process, with links in memory. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ids, SnapshotCluster } from "./snapshots/snapshot-cluster.js";
+import { ids, SnapshotCluster } from "./snapshots/snapshot-cluster.ts";
 
 let cluster: SnapshotCluster;
 beforeEach(async () => {

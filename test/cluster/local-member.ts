@@ -4,14 +4,14 @@
 import { join } from "node:path";
 import { pino } from "pino";
 import { Registry } from "prom-client";
-import type { NodeConfig } from "../../cluster/config.js";
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import type { Replica } from "../../cluster/replica.js";
-import type { NodeHooks } from "../../cluster/assemble.js";
-import type { RestartingNode } from "../../cluster/restarting-node.js";
-import { serveNode } from "../../cluster/start.js";
-import { settings } from "./engine.js";
-import type { Network } from "./network.js";
+import type { NodeConfig } from "../../cluster/config.ts";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import type { Replica } from "../../cluster/replica.ts";
+import type { NodeHooks } from "../../cluster/assemble.ts";
+import type { RestartingNode } from "../../cluster/restarting-node.ts";
+import { serveNode } from "../../cluster/start.ts";
+import { settings } from "./engine.ts";
+import type { Network } from "./network.ts";
 
 export interface LocalMember {
   readonly root: string;

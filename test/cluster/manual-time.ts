@@ -1,5 +1,5 @@
 /** Clocks and timers that a test advances. */
-import type { Time } from "../../cluster/environment.js";
+import type { Time } from "../../cluster/environment.ts";
 
 interface Timer {
   dueMs: number;

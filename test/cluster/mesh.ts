@@ -2,19 +2,19 @@
  * A cluster without disks, sockets and clocks: real Raft cores, proposals, intakes and reads. The frames between the
  * nodes are in a queue, and the test delivers or drops them.
  */
-import { decodeFrame } from "../../cluster/peers/frame-decoder.js";
-import { encodeFrame } from "../../cluster/peers/frame-encoder.js";
-import { Intake } from "../../cluster/requests/intake.js";
-import { Proposals, type Leadership } from "../../cluster/requests/proposals.js";
-import { Reads } from "../../cluster/requests/reads.js";
-import type { Committed } from "../../cluster/node.js";
-import { MemoryLog } from "../../raft/memory-log.js";
-import { Raft } from "../../raft/raft.js";
-import type { Entry, NodeId, Term } from "../../raft/types.js";
-import { decodeEntry } from "../../cluster/codec.js";
-import { configurationOf } from "../raft/messages.js";
-import type { Command } from "../../select/command.js";
-import type { Forward, Frame } from "../../cluster/links.js";
+import { decodeFrame } from "../../cluster/peers/frame-decoder.ts";
+import { encodeFrame } from "../../cluster/peers/frame-encoder.ts";
+import { Intake } from "../../cluster/requests/intake.ts";
+import { Proposals, type Leadership } from "../../cluster/requests/proposals.ts";
+import { Reads } from "../../cluster/requests/reads.ts";
+import type { Committed } from "../../cluster/node.ts";
+import { MemoryLog } from "../../raft/memory-log.ts";
+import { Raft } from "../../raft/raft.ts";
+import type { Entry, NodeId, Term } from "../../raft/types.ts";
+import { decodeEntry } from "../../cluster/codec.ts";
+import { configurationOf } from "../raft/messages.ts";
+import type { Command } from "../../select/command.ts";
+import type { Forward, Frame } from "../../cluster/links.ts";
 
 export interface Sent {
   readonly from: NodeId;

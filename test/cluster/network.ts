@@ -2,12 +2,12 @@
  * Links between nodes in one process. They keep the order of frames, and use the wire format and the connection rule of
  * the real network. A test can isolate a node and heal the network.
  */
-import type { OpenLinks } from "../../cluster/assemble.js";
-import { ConnectionRule } from "../../cluster/peers/connection-rule.js";
-import type { PeersOptions } from "../../cluster/peers/mesh.js";
-import { PullError } from "../../cluster/peers/pull.js";
-import { overWire } from "./mesh.js";
-import type { Frame } from "../../cluster/links.js";
+import type { OpenLinks } from "../../cluster/assemble.ts";
+import { ConnectionRule } from "../../cluster/peers/connection-rule.ts";
+import type { PeersOptions } from "../../cluster/peers/mesh.ts";
+import { PullError } from "../../cluster/peers/pull.ts";
+import { overWire } from "./mesh.ts";
+import type { Frame } from "../../cluster/links.ts";
 
 interface End extends PeersOptions {
   readonly rule: ConnectionRule;

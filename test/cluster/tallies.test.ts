@@ -1,6 +1,6 @@
 import { Counter, Histogram, Registry } from "prom-client";
 import { expect, test } from "vitest";
-import { counts, series } from "../../cluster/tallies.js";
+import { counts, series } from "../../cluster/tallies.ts";
 
 test("tallies are scraped as the same text as the metrics of prom-client, also repeatedly", async () => {
   const [ours, theirs] = [new Registry(), new Registry()];

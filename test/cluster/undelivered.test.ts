@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { keeperOf } from "../../protocol/names.js";
-import { settings } from "./engine.js";
-import { openMember } from "./local-member.js";
-import { Network } from "./network.js";
+import { keeperOf } from "../../protocol/names.ts";
+import { settings } from "./engine.ts";
+import { openMember } from "./local-member.ts";
+import { Network } from "./network.ts";
 
 test("the end of a keeper is logged only if its run is missing", async () => {
   const root = mkdtempSync(join(tmpdir(), "slct-undelivered-"));

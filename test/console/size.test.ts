@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { listFiles, root } from "../tidy/sources.js";
+import { listFiles, root } from "../tidy/sources.ts";
 
 test("the console has at most 7,200 lines, and none that turns text into markup", () => {
   const sources = listFiles("console").filter((path) => path !== "console/README.md");

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { rowsOf } from "../../console/timeline/rows.js";
-import { placeOf, scaleOf, ticksOf } from "../../console/timeline/scale.js";
-import type { RecordOut } from "../../protocol/http/runs.js";
-import { slicesOf, type Piece } from "../../runs/views/time-spent.js";
+import { rowsOf } from "../../console/timeline/rows.ts";
+import { placeOf, scaleOf, ticksOf } from "../../console/timeline/scale.ts";
+import type { RecordOut } from "../../protocol/http/runs.ts";
+import { slicesOf, type Piece } from "../../runs/views/time-spent.ts";
 
 const nowMs = 1000;
 const dayMs = 86_400_000;

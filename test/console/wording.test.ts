@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { inOwnWords } from "../../console/data/wording.js";
+import { inOwnWords } from "../../console/data/wording.ts";
 
 test.for([
   ['To accept this risk, give "force".', "To accept this risk, tick “Force it”."],

@@ -2,7 +2,7 @@
  * What every log that Raft reads from must do.
  */
 import { beforeEach, afterEach, describe, expect, test } from "vitest";
-import type { Entry, LogReader } from "../../raft/types.js";
+import type { Entry, LogReader } from "../../raft/types.ts";
 
 export interface LogUnderTest {
   readonly log: LogReader;

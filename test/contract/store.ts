@@ -3,13 +3,13 @@
  * again, and during merges, views and backups.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { writeArchive } from "../../cluster/snapshots/archive.js";
-import type { ReadView, Store } from "../../cluster/storage.js";
-import { decodeRecord } from "../../cluster/store/record.js";
-import { compareKeys } from "../../select/keys.js";
-import { Random } from "../../tools/random.js";
-import { namesOfPeople } from "../../tools/names.js";
-import { viewContract } from "./view.js";
+import { writeArchive } from "../../cluster/snapshots/archive.ts";
+import type { ReadView, Store } from "../../cluster/storage.ts";
+import { decodeRecord } from "../../cluster/store/record.ts";
+import { compareKeys } from "../../select/keys.ts";
+import { Random } from "../../tools/random.ts";
+import { namesOfPeople } from "../../tools/names.ts";
+import { viewContract } from "./view.ts";
 
 export interface StoreUnderTest {
   /** Another one after each {@link reopen}. */

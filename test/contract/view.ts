@@ -2,8 +2,8 @@
  * What every view of the records must do for the engine.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { View } from "../../select/view.js";
-import { namesOfPeople } from "../../tools/names.js";
+import type { View } from "../../select/view.ts";
+import { namesOfPeople } from "../../tools/names.ts";
 
 export interface ViewUnderTest {
   /** May be another one after each {@link settle}. */

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { onTestFinished } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { projectDir } from "../../src/cli/local/project.js";
+import { projectDir } from "../../src/cli/local/project.ts";
 
 export const run = promisify(execFile);
 export const deployFile = (name: string) => join(projectDir, "deploy", name);

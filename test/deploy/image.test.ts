@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { validate } from "dockerfile-utils";
 import { expect, test } from "vitest";
-import { projectDir } from "../../src/cli/local/project.js";
-import { shipped } from "./files.js";
+import { projectDir } from "../../src/cli/local/project.ts";
+import { shipped } from "./files.ts";
 
 test("the linter accepts the Dockerfile", () => {
   expect(validate(shipped("Dockerfile"))).toEqual([]);

@@ -4,8 +4,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, inject } from "vitest";
-import { builtFile, projectDir } from "../../src/cli/local/project.js";
-import { run } from "./files.js";
+import { builtFile, projectDir } from "../../src/cli/local/project.ts";
+import { run } from "./files.ts";
 
 /** All tests install the files of `npm run packages`, so the project is packed only once. */
 export function packedFile(name: string): string {

@@ -11,12 +11,12 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.js";
-import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
-import { ProcessCluster, waitFor } from "./harness.js";
-import { Load } from "./load.js";
-import { agreedHash } from "./replicas.js";
-import { clusterFile } from "./vitals.js";
+import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.ts";
+import { freePorts, freeRun } from "../../src/cli/local/free-ports.ts";
+import { ProcessCluster, waitFor } from "./harness.ts";
+import { Load } from "./load.ts";
+import { agreedHash } from "./replicas.ts";
+import { clusterFile } from "./vitals.ts";
 
 const dist = join(import.meta.dirname, "..", "..", "dist");
 const mainFile = join(dist, "src", "main.js");

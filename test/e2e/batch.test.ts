@@ -1,7 +1,7 @@
 /** Batches whose requests share log entries, on real nodes. */
 import { expect, onTestFinished, test } from "vitest";
-import { ProcessCluster, waitFor } from "./harness.js";
-import { agreedHash } from "./replicas.js";
+import { ProcessCluster, waitFor } from "./harness.ts";
+import { agreedHash } from "./replicas.ts";
 
 interface TestResponse {
   readonly Status: number;

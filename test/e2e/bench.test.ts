@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { readFigures } from "../../tools/bench/figures.js";
-import { childrenOf } from "../../tools/bench/load/usage.js";
-import { isAlive, waitFor } from "./harness.js";
+import { readFigures } from "../../tools/bench/figures.ts";
+import { childrenOf } from "../../tools/bench/load/usage.ts";
+import { isAlive, waitFor } from "./harness.ts";
 
 const script = join(import.meta.dirname, "../../dist/tools/bench/main.js");
 

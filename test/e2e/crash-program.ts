@@ -10,12 +10,12 @@
 import { readFileSync, writeSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { strikeAt } from "../../tools/chaos/arming.js";
-import { armFailpoints, type Site } from "../../cluster/failpoint.js";
-import type { Command } from "../../select/command.js";
-import type { SelectSpec, State } from "../../select/types.js";
-import { openMember, type LocalNode } from "../cluster/local-member.js";
-import { Network } from "../cluster/network.js";
+import { strikeAt } from "../../tools/chaos/arming.ts";
+import { armFailpoints, type Site } from "../../cluster/failpoint.ts";
+import type { Command } from "../../select/command.ts";
+import type { SelectSpec, State } from "../../select/types.ts";
+import { openMember, type LocalNode } from "../cluster/local-member.ts";
+import { Network } from "../cluster/network.ts";
 
 const [dir = "", acknowledgedFile = "", round = "", site] = process.argv.slice(2);
 const ids = ["n1", "n2", "n3"];

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freeRun } from "../../src/cli/local/free-ports.js";
-import { newToken } from "../../src/cli/setup/token.js";
-import { spawnSlct } from "./cli/command.js";
-import { waitFor } from "./harness.js";
+import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { newToken } from "../../src/cli/setup/token.ts";
+import { spawnSlct } from "./cli/command.ts";
+import { waitFor } from "./harness.ts";
 
 const [admin, stolen] = [newToken("ops", { admin: true }), newToken("shop", { write: [""] })];
 const both = `${admin.Line}\n${stolen.Line}\n`;

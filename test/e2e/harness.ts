@@ -8,18 +8,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
-import { newestVersion } from "../../protocol/frozen/versions.js";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
 import {
   clusterScript,
   startCluster,
   type ClusterChild,
   type Ended,
   type RunningMember,
-} from "../../scripts/cluster-child.js";
-import { openCluster } from "../../src/cli/local/cluster-file.js";
-import { tokenHeader } from "../../src/cli/local/cluster-status.js";
-import { freeRun } from "../../src/cli/local/free-ports.js";
-import { logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
+} from "../../scripts/cluster-child.ts";
+import { openCluster } from "../../src/cli/local/cluster-file.ts";
+import { tokenHeader } from "../../src/cli/local/cluster-status.ts";
+import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
 
 export interface TestResponse<T = unknown> {
   readonly status: number;

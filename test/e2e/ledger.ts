@@ -3,7 +3,7 @@
  * end the cluster must have all acknowledged writes and no refused ones.
  */
 import { randomBytes } from "node:crypto";
-import type { ProcessCluster } from "./harness.js";
+import type { ProcessCluster } from "./harness.ts";
 
 /** Error codes which promise that nothing was done. */
 const untouched = new Set(["no_leader", "overloaded"]);

@@ -4,9 +4,9 @@
  */
 import { createHash, randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { tokenHeader } from "../../src/cli/local/cluster-status.js";
-import { nameOf } from "../../tools/names.js";
-import type { ProcessCluster } from "./harness.js";
+import { tokenHeader } from "../../src/cli/local/cluster-status.ts";
+import { nameOf } from "../../tools/names.ts";
+import type { ProcessCluster } from "./harness.ts";
 
 export interface Written {
   /** Number of acknowledged writes. */

@@ -1,5 +1,5 @@
 /** Checks that without load, all nodes have applied the same entries and hold the same records. */
-import { waitFor, type ProcessCluster } from "./harness.js";
+import { waitFor, type ProcessCluster } from "./harness.ts";
 
 interface NodeStatus {
   readonly ID: string;

@@ -1,11 +1,11 @@
 /** How a node treats the ID tokens of a real issuer. */
 import { SignJWT, UnsecuredJWT, decodeJwt } from "jose";
 import { expect, test } from "vitest";
-import { idTokensMax } from "../../api/access/people.js";
-import { hashOf } from "../../api/access/tokens.js";
-import { createClient } from "../../sdk/client.js";
-import { newKey } from "../sign-in/issuer.js";
-import { groupLines, startSite } from "../sign-in/site.js";
+import { idTokensMax } from "../../api/access/people.ts";
+import { hashOf } from "../../api/access/tokens.ts";
+import { createClient } from "../../sdk/client.ts";
+import { newKey } from "../sign-in/issuer.ts";
+import { groupLines, startSite } from "../sign-in/site.ts";
 
 const patiently = { timeout: 30_000 };
 const longPoll = "GET /events?prefix=jobs&wait=60";

@@ -3,11 +3,11 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { hashOf } from "../../api/access/tokens.js";
-import { freeRun } from "../../src/cli/local/free-ports.js";
-import { mainFile } from "../../src/cli/local/node-process.js";
-import { background, scratch } from "../deploy/files.js";
-import { waitFor } from "./harness.js";
+import { hashOf } from "../../api/access/tokens.ts";
+import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../src/cli/local/node-process.ts";
+import { background, scratch } from "../deploy/files.ts";
+import { waitFor } from "./harness.ts";
 
 export interface SingleNode {
   readonly url: string;

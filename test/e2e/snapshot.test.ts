@@ -6,9 +6,9 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { isAlive, ProcessCluster, waitFor } from "./harness.js";
-import { Load } from "./load.js";
-import { agreedHash } from "./replicas.js";
+import { isAlive, ProcessCluster, waitFor } from "./harness.ts";
+import { Load } from "./load.ts";
+import { agreedHash } from "./replicas.ts";
 
 const flags = [
   // Old log entries are deleted at once, and records are flushed often.

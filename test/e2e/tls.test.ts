@@ -13,10 +13,10 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { mainFile } from "../../src/cli/local/node-process.js";
-import { waitFor } from "./harness.js";
-import { needs } from "../needs.js";
-import { readCertificate } from "../../src/node/files.js";
+import { mainFile } from "../../src/cli/local/node-process.ts";
+import { waitFor } from "./harness.ts";
+import { needs } from "../needs.ts";
+import { readCertificate } from "../../src/node/files.ts";
 
 let dir: string;
 let node: ChildProcess;

@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { hashOf } from "../../api/access/tokens.js";
-import { mainFile } from "../../src/cli/local/node-process.js";
-import { cleanUp } from "../cluster/cleanup.js";
-import { receive } from "../cluster/callbacks/receiver.js";
-import { ProcessCluster, waitFor } from "./harness.js";
+import { hashOf } from "../../api/access/tokens.ts";
+import { mainFile } from "../../src/cli/local/node-process.ts";
+import { cleanUp } from "../cluster/cleanup.ts";
+import { receive } from "../cluster/callbacks/receiver.ts";
+import { ProcessCluster, waitFor } from "./harness.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-tokens-"));
 const file = join(dir, "tokens");

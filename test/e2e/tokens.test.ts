@@ -9,10 +9,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { env } from "node:process";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { hashOf } from "../../api/access/tokens.js";
-import { createClient, isSlctError } from "../../sdk/client.js";
-import { object, workflow, worker } from "../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "./harness.js";
+import { hashOf } from "../../api/access/tokens.ts";
+import { createClient, isSlctError } from "../../sdk/client.ts";
+import { object, workflow, worker } from "../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "./harness.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-tokens-"));
 const file = join(dir, "tokens");

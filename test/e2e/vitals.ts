@@ -1,8 +1,8 @@
 /** Reads the metrics, the memory and the log of a node. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterFile } from "../../src/cli/local/cluster-file.js";
-import type { ProcessCluster } from "./harness.js";
+import type { ClusterFile } from "../../src/cli/local/cluster-file.ts";
+import type { ProcessCluster } from "./harness.ts";
 
 /** The value of a metric. @param name may have labels: `name{label="value"}`. @throws Error when the node lacks it */
 export async function gauge(cluster: ProcessCluster, node: string, name: string): Promise<number> {

@@ -3,16 +3,16 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { openIdentity } from "../../cluster/disk/identity.js";
-import { claimOf } from "../../src/embedded/claim.js";
-import { embed } from "../../src/embedded/embed.js";
-import { readEndpoint } from "../../src/embedded/endpoint-file.js";
-import { fingerprintOf, type Recipe } from "../../src/embedded/fingerprint.js";
-import { isEmbedded, problemOf } from "../../src/embedded/folder.js";
-import { lastLine } from "../../src/embedded/log-file.js";
-import { newEmbeddedNode } from "../../src/embedded/new-node.js";
-import { environmentOf, settingsOf, type Settings } from "../../src/embedded/settings.js";
-import { isWanted } from "../../src/embedded/users.js";
+import { openIdentity } from "../../cluster/disk/identity.ts";
+import { claimOf } from "../../src/embedded/claim.ts";
+import { embed } from "../../src/embedded/embed.ts";
+import { readEndpoint } from "../../src/embedded/endpoint-file.ts";
+import { fingerprintOf, type Recipe } from "../../src/embedded/fingerprint.ts";
+import { isEmbedded, problemOf } from "../../src/embedded/folder.ts";
+import { lastLine } from "../../src/embedded/log-file.ts";
+import { newEmbeddedNode } from "../../src/embedded/new-node.ts";
+import { environmentOf, settingsOf, type Settings } from "../../src/embedded/settings.ts";
+import { isWanted } from "../../src/embedded/users.ts";
 
 function folderWith(files: Readonly<Record<string, string>> = {}): string {
   const dir = mkdtempSync(join(tmpdir(), "slct-folder-"));

@@ -3,11 +3,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { ChaosCluster } from "../../tools/chaos/cluster.js";
-import { removeNode, addNode } from "../../tools/chaos/operator.js";
-import { ProxyNetwork } from "../../tools/chaos/network/proxy-network.js";
-import { Random } from "../../tools/random.js";
-import { waitFor } from "../e2e/harness.js";
+import { ChaosCluster } from "../../tools/chaos/cluster.ts";
+import { removeNode, addNode } from "../../tools/chaos/operator.ts";
+import { ProxyNetwork } from "../../tools/chaos/network/proxy-network.ts";
+import { Random } from "../../tools/random.ts";
+import { waitFor } from "../e2e/harness.ts";
 
 async function openCluster(): Promise<ChaosCluster> {
   const dir = await mkdtemp(join(tmpdir(), "slct-operator-"));

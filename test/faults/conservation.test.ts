@@ -5,12 +5,12 @@
  * Three of four clients share the upgraded connections, and the others use plain HTTP.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Cutoff } from "../../sdk/client/http/cutoff.js";
-import { Link } from "../../sdk/client/http/link.js";
-import { Random } from "../../tools/random.js";
-import { ProcessCluster } from "../e2e/harness.js";
-import { agreedHash } from "../e2e/replicas.js";
-import { gauge } from "../e2e/vitals.js";
+import { Cutoff } from "../../sdk/client/http/cutoff.ts";
+import { Link } from "../../sdk/client/http/link.ts";
+import { Random } from "../../tools/random.ts";
+import { ProcessCluster } from "../e2e/harness.ts";
+import { agreedHash } from "../e2e/replicas.ts";
+import { gauge } from "../e2e/vitals.ts";
 
 const clients = 16;
 const operations = 500;

@@ -7,7 +7,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writ
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { sites } from "../../cluster/failpoint.js";
+import { sites } from "../../cluster/failpoint.ts";
 
 const program = join(import.meta.dirname, "../../dist/test/e2e/crash-program.js");
 const runMsMax = 90_000;

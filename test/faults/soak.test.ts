@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { builtFile } from "../../src/cli/local/project.js";
-import type { SoakReport } from "../../tools/soak/soak.js";
-import { needs } from "../needs.js";
+import { builtFile } from "../../src/cli/local/project.ts";
+import type { SoakReport } from "../../tools/soak/soak.ts";
+import { needs } from "../needs.ts";
 
 const limitMs = 600_000;
 

@@ -3,11 +3,11 @@
  */
 import { Ajv } from "ajv";
 import { onTestFinished } from "vitest";
-import { Host } from "../../src/host/worker/host.js";
-import { errorSchema } from "../../src/host/worker/protocol/schemas.js";
-import { hostMessage } from "../../src/host/worker/protocol/sent-schemas.js";
-import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
-import type { Line } from "./raw-worker.js";
+import { Host } from "../../src/host/worker/host.ts";
+import { errorSchema } from "../../src/host/worker/protocol/schemas.ts";
+import { hostMessage } from "../../src/host/worker/protocol/sent-schemas.ts";
+import { createTestCluster, type TestCluster } from "../../src/testing/testing.ts";
+import type { Line } from "./raw-worker.ts";
 
 /** It yields the commands of a turn, and gets the next event. `Op` counts up by itself unless it is given. */
 export type Code = (input: never) => Running;

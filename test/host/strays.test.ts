@@ -1,6 +1,6 @@
 /** Which leases a session still sees when its host has found strays. */
 import { expect, test } from "vitest";
-import { Strays } from "../../src/host/worker/session/strays.js";
+import { Strays } from "../../src/host/worker/session/strays.ts";
 
 const arrived = { ID: "order/1", Lock: "a" };
 const stray = { ID: "order/2", Lock: "a" };

@@ -1,7 +1,7 @@
 /** A limit that workflow code exceeds is a bug, so it pauses the run. */
 import { expect, test } from "vitest";
-import { waitFor } from "../e2e/harness.js";
-import { hostedCluster, Scripted, type Code } from "./scripted.js";
+import { waitFor } from "../e2e/harness.ts";
+import { hostedCluster, Scripted, type Code } from "./scripted.ts";
 
 test("a step of a host that publishes to a 101st stream gives its code no Failure", async () => {
   const { cluster, host } = hostedCluster();

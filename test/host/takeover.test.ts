@@ -2,10 +2,10 @@
  * A worker that loses its host, and a host that loses its worker.
  */
 import { expect, test } from "vitest";
-import type { SentRequest } from "../../src/testing/testing.js";
-import { waitFor } from "../e2e/harness.js";
-import type { Line } from "./raw-worker.js";
-import { hostedCluster, Scripted, type Code } from "./scripted.js";
+import type { SentRequest } from "../../src/testing/testing.ts";
+import { waitFor } from "../e2e/harness.ts";
+import type { Line } from "./raw-worker.ts";
+import { hostedCluster, Scripted, type Code } from "./scripted.ts";
 
 const twoSteps: Code = function* (Options: object) {
   const first = yield { Do: "step", Name: "first", Options };

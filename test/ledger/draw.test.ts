@@ -2,8 +2,8 @@
  * CI plays fixed seeds, so a statement or an action that none of them draws would never be tested.
  */
 import { expect, test } from "vitest";
-import { drawChannelCase } from "../../tools/ledger/draw/channels.js";
-import { drawCase } from "../../tools/ledger/draw/draw.js";
+import { drawChannelCase } from "../../tools/ledger/draw/channels.ts";
+import { drawCase } from "../../tools/ledger/draw/draw.ts";
 
 const cases = Array.from({ length: 300 }, (_, at) => JSON.stringify(drawCase(at + 1)));
 

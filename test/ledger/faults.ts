@@ -3,8 +3,8 @@
  *
  * A case stays here when its fault is mended. It must then keep all rules.
  */
-import type { Action, Block, Case, OfferCase, Program, Statement, StatementOf } from "../../tools/ledger/case.js";
-import type { RuleName } from "../../tools/ledger/judge.js";
+import type { Action, Block, Case, OfferCase, Program, Statement, StatementOf } from "../../tools/ledger/case.ts";
+import type { RuleName } from "../../tools/ledger/judge.ts";
 
 export interface Fault extends Omit<Case, "seed"> {
   readonly broke: RuleName;

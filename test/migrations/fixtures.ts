@@ -3,10 +3,10 @@ import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { openCluster } from "../../src/cli/local/cluster-file.js";
-import { freePorts } from "../../src/cli/local/free-ports.js";
-import { projectDir } from "../../src/cli/local/project.js";
-import type { Recorded } from "./contents/orders.js";
+import { openCluster } from "../../src/cli/local/cluster-file.ts";
+import { freePorts } from "../../src/cli/local/free-ports.ts";
+import { projectDir } from "../../src/cli/local/project.ts";
+import type { Recorded } from "./contents/orders.ts";
 
 const folder = join(projectDir, "test/migrations/fixtures");
 const firstWith = { gates: "0.2.0", limits: "0.4.0", debts: "0.4.0", embedded: "0.4.0", valuesInBackups: "0.5.0" };

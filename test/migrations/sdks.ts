@@ -1,7 +1,7 @@
 /** Today's SDK from source, and the frozen one of the previous release, for tests that run both in one process. */
-import { createClient } from "../../sdk/client.js";
-import * as schedules from "../../sdk/schedules.js";
-import * as sdk from "../../sdk/sdk.js";
+import { createClient } from "../../sdk/client.ts";
+import * as schedules from "../../sdk/schedules.ts";
+import * as sdk from "../../sdk/sdk.ts";
 
 const today = { ...sdk, ...schedules, createClient };
 const previous = (await import(new URL("previous/sdk.js", import.meta.url).href)) as typeof today;

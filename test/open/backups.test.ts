@@ -1,10 +1,10 @@
 /** Nodes that have lost all their disks do not begin empty next to their backup. */
 import { rmSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { NodeConfig } from "../../cluster/config.js";
-import { checkNewNode } from "../../src/node/lost-data.js";
-import { Site } from "../cluster/backup/site.js";
-import { rule } from "./rule.js";
+import type { NodeConfig } from "../../cluster/config.ts";
+import { checkNewNode } from "../../src/node/lost-data.ts";
+import { Site } from "../cluster/backup/site.ts";
+import { rule } from "./rule.ts";
 
 test.fails("A node without its data refuses to start, even if only slct config has named the backup.", async () => {
   const site = new Site(["n1"]);

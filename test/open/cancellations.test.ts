@@ -1,7 +1,7 @@
 /** A cancellation or a timeout stops the work of a run, and all that the run has done is compensated. */
 import { test } from "vitest";
-import { activity, implement, workflow } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
+import { activity, implement, workflow } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
 import {
   attempt,
   call,
@@ -14,7 +14,7 @@ import {
   until,
   useStage,
   work,
-} from "./stage.js";
+} from "./stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A value of a shared channel has one winner and is never lost, also in stopped code, in a race and in a child. */
 import { test } from "vitest";
-import { encrypted, workflow } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { client, cluster, useStage, work } from "./stage.js";
+import { encrypted, workflow } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { client, cluster, useStage, work } from "./stage.ts";
 
 useStage();
 

@@ -1,9 +1,9 @@
 /** A worker gives a run back if it cannot decode one of its results. */
 import { test } from "vitest";
-import { encrypted, workflow, type RunContext } from "../../sdk/sdk.js";
-import { quietWorker } from "../sdk/cluster-fixture.js";
-import { rule } from "./rule.js";
-import { attempt, client, cluster, useStage } from "./stage.js";
+import { encrypted, workflow, type RunContext } from "../../sdk/sdk.ts";
+import { quietWorker } from "../sdk/cluster-fixture.ts";
+import { rule } from "./rule.ts";
+import { attempt, client, cluster, useStage } from "./stage.ts";
 
 useStage();
 

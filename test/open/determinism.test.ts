@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { DatabaseSync } from "node:sqlite";
 import { test } from "vitest";
-import { workflow, type RunContext } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { client, cluster, useStage, work } from "./stage.js";
+import { workflow, type RunContext } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { client, cluster, useStage, work } from "./stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** Runs that share work through a fork or a child's ID neither refund it twice nor ship it after its refund. */
 import { expect, test } from "vitest";
-import { workflow } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { attempt, client, cluster, count, effect, effects, outside, useStage, work } from "./stage.js";
+import { workflow } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { attempt, client, cluster, count, effect, effects, outside, useStage, work } from "./stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** The end of an iteration writes all later entries of the journal again, in one commit. */
 import { test } from "vitest";
-import { workflow } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { client, cluster, useStage, work } from "./stage.js";
+import { workflow } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { client, cluster, useStage, work } from "./stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A worker sends no poll that cannot find a run. */
 import { expect, test } from "vitest";
-import { workflow } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { client, cluster, useStage } from "./stage.js";
+import { workflow } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { client, cluster, useStage } from "./stage.ts";
 
 useStage();
 

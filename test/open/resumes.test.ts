@@ -1,8 +1,8 @@
 /** A resume after a bug neither repeats nor skips work, even if the code has caught that bug. */
 import { test } from "vitest";
-import type { RunContext } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { attempt, bug, cluster, count, effect, effects, outside, startUntilBug, useStage, call } from "./stage.js";
+import type { RunContext } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { attempt, bug, cluster, count, effect, effects, outside, startUntilBug, useStage, call } from "./stage.ts";
 
 useStage();
 

@@ -1,9 +1,9 @@
 /** A retry repeats what has failed, and nothing else. */
 import { expect, test } from "vitest";
-import { typed, workflow, type RunContext } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { attempt, call, client, cluster, count, effect, fragile } from "./stage.js";
-import { outside, useStage, work, type Code } from "./stage.js";
+import { typed, workflow, type RunContext } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { attempt, call, client, cluster, count, effect, fragile } from "./stage.ts";
+import { outside, useStage, work, type Code } from "./stage.ts";
 
 useStage();
 

@@ -1,11 +1,11 @@
 /** A cluster in memory for each test, and an outside world that records what steps have done to it. */
 import { beforeEach, expect } from "vitest";
-import type { Client } from "../../sdk/client.js";
-import { Failure, SlctError, workflow, type AnyDefinition, type RunContext } from "../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
-import { useRules } from "./rule.js";
+import type { Client } from "../../sdk/client.ts";
+import { Failure, SlctError, workflow, type AnyDefinition, type RunContext } from "../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { useRules } from "./rule.ts";
 
-export { cluster, until } from "../sdk/cluster-fixture.js";
+export { cluster, until } from "../sdk/cluster-fixture.ts";
 
 /** A client that prints no warnings. A fault counts even if slct warns of it. */
 export let client: Client;

@@ -1,8 +1,8 @@
 /** After an outage of the workers, the earlier one of a signal and a timeout wins. */
 import { test } from "vitest";
-import { Failure, typed, workflow, type RunContext } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { client, cluster, effect, effects, useStage, work } from "./stage.js";
+import { Failure, typed, workflow, type RunContext } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { client, cluster, effect, effects, useStage, work } from "./stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A request that is repeated across the upgrade of its program takes effect once. */
 import { expect, test } from "vitest";
-import * as today from "../../sdk/client.js";
-import { rule } from "./rule.js";
-import { cluster, useStage } from "./stage.js";
+import * as today from "../../sdk/client.ts";
+import { rule } from "./rule.ts";
+import { cluster, useStage } from "./stage.ts";
 
 const previous = (await import(new URL("../migrations/previous/sdk.js", import.meta.url).href)) as typeof today;
 

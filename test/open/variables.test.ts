@@ -1,8 +1,8 @@
 /** Each change of `p.vars` counts once, across crashes and repairs. A run that cannot ensure this is paused. */
 import { test } from "vitest";
-import { workflow } from "../../sdk/sdk.js";
-import { rule } from "./rule.js";
-import { client, cluster, twice, useStage, work } from "./stage.js";
+import { workflow } from "../../sdk/sdk.ts";
+import { rule } from "./rule.ts";
+import { client, cluster, twice, useStage, work } from "./stage.ts";
 
 useStage();
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { Message } from "../../raft/types.js";
-import { appendEntries, brief, entriesOf, heartbeat } from "./messages.js";
-import { TestNode } from "./node.js";
+import type { Message } from "../../raft/types.ts";
+import { appendEntries, brief, entriesOf, heartbeat } from "./messages.ts";
+import { TestNode } from "./node.ts";
 
 describe("E: a follower appends entries", () => {
   test.each([

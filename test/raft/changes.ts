@@ -2,10 +2,10 @@
  * Builders for membership changes, and clusters to apply them to.
  */
 
-import type { MemberChange } from "../../raft/types.js";
-import { accepted, configurationOf } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, type NodeSetup } from "./node.js";
+import type { MemberChange } from "../../raft/types.ts";
+import { accepted, configurationOf } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, type NodeSetup } from "./node.ts";
 
 export const add = (id: string): MemberChange => ({
   kind: "add",

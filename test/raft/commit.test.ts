@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import type { Term } from "../../raft/types.js";
-import { remove } from "./changes.js";
-import { accepted, appendEntries, brief, heartbeat, only, vote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import type { Term } from "../../raft/types.ts";
+import { remove } from "./changes.ts";
+import { accepted, appendEntries, brief, heartbeat, only, vote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 const voters = ["n1", "n2", "n3", "n4", "n5"];
 

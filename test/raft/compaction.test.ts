@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { add, cluster, membersAt, promote } from "./changes.js";
-import { accepted, brief, configurationOf, heartbeatResponse, only, rejected, snapshot } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, type NodeSetup } from "./node.js";
+import { add, cluster, membersAt, promote } from "./changes.ts";
+import { accepted, brief, configurationOf, heartbeatResponse, only, rejected, snapshot } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, type NodeSetup } from "./node.ts";
 
 const ones = (count: number): number[] => Array<number>(count).fill(1);
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { decodeConfiguration, encodeConfiguration } from "../../raft/configuration.js";
-import { appendEntries, configurationOf } from "./messages.js";
-import { TestNode } from "./node.js";
+import { decodeConfiguration, encodeConfiguration } from "../../raft/configuration.ts";
+import { appendEntries, configurationOf } from "./messages.ts";
+import { TestNode } from "./node.ts";
 
 describe("an encoded configuration", () => {
   test("decodes only if it is valid", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { heartbeat, only, requestVote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, randomOf } from "./node.js";
+import { heartbeat, only, requestVote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, randomOf } from "./node.ts";
 
 const careful = { preVote: true, checkQuorum: true, electionTicks: 40 };
 /** The most ticks until the next round: two, and a quarter of the shortest timeout. */

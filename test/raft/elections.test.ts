@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { Message } from "../../raft/types.js";
-import { heartbeat, only, vote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, randomOf } from "./node.js";
+import type { Message } from "../../raft/types.ts";
+import { heartbeat, only, vote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, randomOf } from "./node.ts";
 
 function voters(count: number): string[] {
   return Array.from({ length: count }, (_, at) => `n${at + 1}`);

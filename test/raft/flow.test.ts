@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { Message } from "../../raft/types.js";
-import { accepted, brief, heartbeatResponse, only } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, type NodeSetup } from "./node.js";
+import type { Message } from "../../raft/types.ts";
+import { accepted, brief, heartbeatResponse, only } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, type NodeSetup } from "./node.ts";
 
 /** A leader whose follower n2 has acknowledged its first entry, so that it is in the mode `replicate`. */
 function replicating(setup: NodeSetup = {}): TestNode {

@@ -1,11 +1,11 @@
 /**
  * Applies the simulator's checks of Raft to the nodes of these tests, at each step of a node.
  */
-import { MemoryLog } from "../../raft/memory-log.js";
-import type { Index, Message, Ready } from "../../raft/types.js";
-import { RaftChecks } from "../../tools/sim/checks/raft-checks.js";
-import type { Watched } from "../../tools/sim/checks/watched.js";
-import type { TestNode } from "./node.js";
+import { MemoryLog } from "../../raft/memory-log.ts";
+import type { Index, Message, Ready } from "../../raft/types.ts";
+import { RaftChecks } from "../../tools/sim/checks/raft-checks.ts";
+import type { Watched } from "../../tools/sim/checks/watched.ts";
+import type { TestNode } from "./node.ts";
 
 export class Invariants {
   readonly #watched: Watched[] = [];

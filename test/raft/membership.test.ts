@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { membersMax, removedMax, votersOf } from "../../raft/configuration.js";
-import { voteResult } from "../../raft/quorum.js";
-import type { MemberChange } from "../../raft/types.js";
-import { add, cluster, leading, membersAt, promote, remove } from "./changes.js";
-import { accepted, appendEntries, brief, configurationOf, only, vote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import { membersMax, removedMax, votersOf } from "../../raft/configuration.ts";
+import { voteResult } from "../../raft/quorum.ts";
+import type { MemberChange } from "../../raft/types.ts";
+import { add, cluster, leading, membersAt, promote, remove } from "./changes.ts";
+import { accepted, appendEntries, brief, configurationOf, only, vote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 describe("I: learners", () => {
   test("I1 a learner does not campaign, neither after a timeout nor after TimeoutNow", () => {

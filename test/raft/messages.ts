@@ -2,7 +2,7 @@
  * Builders for messages. Entries are given by their terms; their data is derived from index and term.
  */
 
-import type { Configuration, Entry, InstallSnapshot, Message, NodeId, Term } from "../../raft/types.js";
+import type { Configuration, Entry, InstallSnapshot, Message, NodeId, Term } from "../../raft/types.ts";
 
 type Of<T extends Message["type"]> = Extract<Message, { type: T }>;
 

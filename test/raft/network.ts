@@ -3,12 +3,12 @@
  * {@link Invariants} checks every step.
  */
 
-import { noConfiguration } from "../../raft/configuration.js";
-import type { MemberChange, MemberChanged, Message, NodeId } from "../../raft/types.js";
-import { Invariants } from "./invariants.js";
-import { brief } from "./messages.js";
-import { TestNode, type NodeSetup } from "./node.js";
-import { snapshotOf } from "./snapshots.js";
+import { noConfiguration } from "../../raft/configuration.ts";
+import type { MemberChange, MemberChanged, Message, NodeId } from "../../raft/types.ts";
+import { Invariants } from "./invariants.ts";
+import { brief } from "./messages.ts";
+import { TestNode, type NodeSetup } from "./node.ts";
+import { snapshotOf } from "./snapshots.ts";
 
 export class Network {
   readonly nodes = new Map<NodeId, TestNode>();

@@ -2,8 +2,8 @@
  * One node under test: the Raft core with a disk in memory. The test decides when the node writes and sends.
  */
 
-import { MemoryLog } from "../../raft/memory-log.js";
-import { Raft } from "../../raft/raft.js";
+import { MemoryLog } from "../../raft/memory-log.ts";
+import { Raft } from "../../raft/raft.ts";
 import type {
   Configuration,
   Entry,
@@ -15,10 +15,10 @@ import type {
   ReadState,
   Ready,
   Term,
-} from "../../raft/types.js";
-import { decodeConfiguration, votersOf } from "../../raft/configuration.js";
-import { Random } from "../../tools/random.js";
-import { configurationOf, entriesOf } from "./messages.js";
+} from "../../raft/types.ts";
+import { decodeConfiguration, votersOf } from "../../raft/configuration.ts";
+import { Random } from "../../tools/random.ts";
+import { configurationOf, entriesOf } from "./messages.ts";
 
 export interface NodeSetup extends Partial<RaftOptions> {
   readonly id?: NodeId;

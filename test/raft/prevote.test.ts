@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { promote } from "./changes.js";
-import { accepted, brief, configurationOf, heartbeat, requestVote, vote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import { promote } from "./changes.ts";
+import { accepted, brief, configurationOf, heartbeat, requestVote, vote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 const careful = { preVote: true, checkQuorum: true };
 

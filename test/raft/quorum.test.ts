@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { quorumReached, quorumSize, voteResult } from "../../raft/quorum.js";
+import { quorumReached, quorumSize, voteResult } from "../../raft/quorum.ts";
 
 /** The definition: the largest index that all members of some majority have reached. */
 function bruteForce(reached: readonly number[]): number {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { seedsFrom } from "../seeds.js";
-import { checkStorms, runStorm } from "./storms.js";
+import { seedsFrom } from "../seeds.ts";
+import { checkStorms, runStorm } from "./storms.ts";
 
 test("E9 E10 random faults break no invariant, and all nodes agree afterwards", () => checkStorms(seedsFrom(1, 10)));
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { Message } from "../../raft/types.js";
-import { accepted, configurationOf, only } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import type { Message } from "../../raft/types.ts";
+import { accepted, configurationOf, only } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 const readIndex = (from: string, term = 1): Message => ({ type: "ReadIndex", from, to: "n1", term, context: 9 });
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import type { Message } from "../../raft/types.js";
-import { remove } from "./changes.js";
-import { accepted, configurationOf, heartbeat, heartbeatResponse, only } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import type { Message } from "../../raft/types.ts";
+import { remove } from "./changes.ts";
+import { accepted, configurationOf, heartbeat, heartbeatResponse, only } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 /** A leader that has committed the first entry of its term. */
 function serving(): TestNode {

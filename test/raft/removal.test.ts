@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { encodeConfiguration } from "../../raft/configuration.js";
-import type { Message } from "../../raft/types.js";
-import { add, cluster, leading, membersAt, remove } from "./changes.js";
+import { encodeConfiguration } from "../../raft/configuration.ts";
+import type { Message } from "../../raft/types.ts";
+import { add, cluster, leading, membersAt, remove } from "./changes.ts";
 import {
   accepted,
   appendEntries,
@@ -12,8 +12,8 @@ import {
   only,
   requestVote,
   vote,
-} from "./messages.js";
-import { TestNode } from "./node.js";
+} from "./messages.ts";
+import { TestNode } from "./node.ts";
 
 const careful = { preVote: true, checkQuorum: true };
 

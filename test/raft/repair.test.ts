@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { noConfiguration } from "../../raft/configuration.js";
-import { MemoryLog } from "../../raft/memory-log.js";
-import { RaftLog } from "../../raft/log.js";
-import type { Message, Term } from "../../raft/types.js";
-import { add, cluster, remove } from "./changes.js";
-import { accepted, appendEntries, brief, entriesOf, heartbeatResponse, only, rejected } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import { noConfiguration } from "../../raft/configuration.ts";
+import { MemoryLog } from "../../raft/memory-log.ts";
+import { RaftLog } from "../../raft/log.ts";
+import type { Message, Term } from "../../raft/types.ts";
+import { add, cluster, remove } from "./changes.ts";
+import { accepted, appendEntries, brief, entriesOf, heartbeatResponse, only, rejected } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 const noReady = { entries: [], messages: [], messagesAfterPersist: [], committed: [], reads: [], snapshotsTo: [] };
 

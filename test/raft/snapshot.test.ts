@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { encodeConfiguration } from "../../raft/configuration.js";
-import { appendEntries, brief, configurationOf, requestVote, snapshot } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode } from "./node.js";
+import { encodeConfiguration } from "../../raft/configuration.ts";
+import { appendEntries, brief, configurationOf, requestVote, snapshot } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode } from "./node.ts";
 
 describe("H: a follower receives a snapshot", () => {
   test("H1 it replaces a shorter log and the configuration; a repeated one is only acknowledged", () => {

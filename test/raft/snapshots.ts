@@ -2,8 +2,8 @@
  * Transfers of snapshots from leaders to followers. The test decides when they arrive.
  */
 
-import type { InstallSnapshot, NodeId } from "../../raft/types.js";
-import type { TestNode } from "./node.js";
+import type { InstallSnapshot, NodeId } from "../../raft/types.ts";
+import type { TestNode } from "./node.ts";
 
 /** A snapshot of the applied state of `node`. */
 export function snapshotOf(node: TestNode, to: NodeId): InstallSnapshot {

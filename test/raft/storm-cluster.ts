@@ -3,12 +3,12 @@
  * happens when. {@link Invariants} checks every step.
  */
 
-import type { InstallSnapshot, Message, NodeId } from "../../raft/types.js";
-import { noConfiguration } from "../../raft/configuration.js";
-import { Invariants } from "./invariants.js";
-import { brief } from "./messages.js";
-import { TestNode, type Applied, type NodeSetup } from "./node.js";
-import { SnapshotTransfers } from "./snapshots.js";
+import type { InstallSnapshot, Message, NodeId } from "../../raft/types.ts";
+import { noConfiguration } from "../../raft/configuration.ts";
+import { Invariants } from "./invariants.ts";
+import { brief } from "./messages.ts";
+import { TestNode, type Applied, type NodeSetup } from "./node.ts";
+import { SnapshotTransfers } from "./snapshots.ts";
 
 export class StormCluster {
   readonly nodes: TestNode[];

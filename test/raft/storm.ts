@@ -7,11 +7,11 @@
  * (tools/sim/bugs) within seconds.
  */
 
-import type { NodeId } from "../../raft/types.js";
-import { votersOf } from "../../raft/configuration.js";
-import { configurationOf } from "./messages.js";
-import { randomOf, type TestNode } from "./node.js";
-import { StormCluster } from "./storm-cluster.js";
+import type { NodeId } from "../../raft/types.ts";
+import { votersOf } from "../../raft/configuration.ts";
+import { configurationOf } from "./messages.ts";
+import { randomOf, type TestNode } from "./node.ts";
+import { StormCluster } from "./storm-cluster.ts";
 
 interface Rates {
   readonly drop: number;

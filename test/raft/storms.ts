@@ -2,8 +2,8 @@
  * Runs storms of random faults for a list of seeds.
  */
 import { expect } from "vitest";
-import { Storm } from "./storm.js";
-import type { StormCluster } from "./storm-cluster.js";
+import { Storm } from "./storm.ts";
+import type { StormCluster } from "./storm-cluster.ts";
 
 const stepsPerSeed = 6000;
 

@@ -2,8 +2,8 @@
  * `takeMessages` during a write: it returns only messages that do not depend on that write, and each of them once.
  */
 import { expect, test } from "vitest";
-import { appendEntries, brief, heartbeat, requestVote, vote } from "./messages.js";
-import { TestNode } from "./node.js";
+import { appendEntries, brief, heartbeat, requestVote, vote } from "./messages.ts";
+import { TestNode } from "./node.ts";
 
 const sentDuringWrite = (node: TestNode): readonly string[] => node.raft.takeMessages().map(brief);
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { Message } from "../../raft/types.js";
-import { accepted, appendEntries, brief, heartbeat, only, requestVote, vote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, type NodeSetup } from "./node.js";
+import type { Message } from "../../raft/types.ts";
+import { accepted, appendEntries, brief, heartbeat, only, requestVote, vote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, type NodeSetup } from "./node.ts";
 
 function inRole(role: string, setup: NodeSetup = {}): TestNode {
   const node = new TestNode({ preVote: role === "preCandidate", ...setup });

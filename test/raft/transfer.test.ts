@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { cluster, leading, remove } from "./changes.js";
-import { accepted, brief, configurationOf, heartbeatResponse, only, requestVote, vote } from "./messages.js";
-import { Network } from "./network.js";
-import { TestNode, randomOf } from "./node.js";
+import { cluster, leading, remove } from "./changes.ts";
+import { accepted, brief, configurationOf, heartbeatResponse, only, requestVote, vote } from "./messages.ts";
+import { Network } from "./network.ts";
+import { TestNode, randomOf } from "./node.ts";
 
 const careful = { preVote: true, checkQuorum: true };
 const one = new Uint8Array([1]);

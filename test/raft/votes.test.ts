@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { Term } from "../../raft/types.js";
-import { brief, configurationOf, heartbeat, requestVote, vote } from "./messages.js";
-import { TestNode } from "./node.js";
+import type { Term } from "../../raft/types.ts";
+import { brief, configurationOf, heartbeat, requestVote, vote } from "./messages.ts";
+import { TestNode } from "./node.ts";
 
 const fiveVoters = ["n1", "n2", "n3", "n4", "n5"];
 

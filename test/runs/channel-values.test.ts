@@ -1,11 +1,11 @@
 /** What people see of a channel: its line, and the values that have returned or that a run has listed. */
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { channel, encrypted } from "../../sdk/client.js";
-import { workflow } from "../../sdk/sdk.js";
-import { invoke } from "../cli/invoke.js";
-import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
-import { recordsOf } from "./fixture.js";
+import { channel, encrypted } from "../../sdk/client.ts";
+import { workflow } from "../../sdk/sdk.ts";
+import { invoke } from "../cli/invoke.ts";
+import { cluster, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { recordsOf } from "./fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** Counts and timelines say no more than they know. */
 import { expect, test } from "vitest";
-import { workflow } from "../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
+import { workflow } from "../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** What a response tells a person about failed compensations. */
 import { expect, test } from "vitest";
-import { endOf } from "../../runs/format/end.js";
-import { listedMax, repairOut } from "../../runs/requests/repairs/repair.js";
-import { owedOf } from "../../runs/views/problem.js";
+import { endOf } from "../../runs/format/end.ts";
+import { listedMax, repairOut } from "../../runs/requests/repairs/repair.ts";
+import { owedOf } from "../../runs/views/problem.ts";
 
 test.for([
   { count: listedMax, Complete: true },

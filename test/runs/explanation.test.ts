@@ -2,16 +2,16 @@
  * One table of situations. Each row has the explanation, the last line of `slct run why`, and what the console offers.
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { adviceOf, controlsOf } from "../../console/run/controls.js";
-import type { Action } from "../../runs/views/advice.js";
-import { explain, explainBriefly } from "../../runs/views/explanation.js";
-import type { LinkOut, WaitOut, WhyOut } from "../../protocol/http/inspection.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { inboxPrefix } from "../../protocol/names.js";
-import { problemCodes, type LimitWaitOut, type RunOut, type RunProblemOut } from "../../protocol/http/runs.js";
-import { phraseText } from "../../src/cli/runs/phrase-text.js";
-import type { Facts } from "../../src/cli/why/facts.js";
-import { whyText } from "../../src/cli/why/text.js";
+import { adviceOf, controlsOf } from "../../console/run/controls.ts";
+import type { Action } from "../../runs/views/advice.ts";
+import { explain, explainBriefly } from "../../runs/views/explanation.ts";
+import type { LinkOut, WaitOut, WhyOut } from "../../protocol/http/inspection.ts";
+import { resultChannel } from "../../protocol/frozen/names.ts";
+import { inboxPrefix } from "../../protocol/names.ts";
+import { problemCodes, type LimitWaitOut, type RunOut, type RunProblemOut } from "../../protocol/http/runs.ts";
+import { phraseText } from "../../src/cli/runs/phrase-text.ts";
+import type { Facts } from "../../src/cli/why/facts.ts";
+import { whyText } from "../../src/cli/why/text.ts";
 
 const id = "order/1";
 const nowMs = 600_000;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { fieldOf, keyText } from "../../protocol/definitions.js";
-import { FieldReader } from "../../protocol/field-reader.js";
+import { fieldOf, keyText } from "../../protocol/definitions.ts";
+import { FieldReader } from "../../protocol/field-reader.ts";
 
 const input = {
   noise: ['"}],\\', { tenant: "inner" }, [[], {}]],

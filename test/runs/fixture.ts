@@ -1,8 +1,8 @@
 /** What the tests of runs share: steps that take virtual time, and a timeline as text. */
 import { onTestFinished } from "vitest";
-import type { Client, Fetch, RecordOut, TimelineOut } from "../../sdk/client.js";
-import { worker, type WorkerOptions } from "../../sdk/sdk.js";
-import { cluster } from "../sdk/cluster-fixture.js";
+import type { Client, Fetch, RecordOut, TimelineOut } from "../../sdk/client.ts";
+import { worker, type WorkerOptions } from "../../sdk/sdk.ts";
+import { cluster } from "../sdk/cluster-fixture.ts";
 
 export function work<T>(ms: number, value?: T): Promise<T> {
   return new Promise((resolve) => cluster.time.after(ms, () => resolve(value as T)));

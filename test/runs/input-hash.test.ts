@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { Json } from "../../protocol/http/responses.js";
-import { canonical } from "../../runs/format/values/input-hash.js";
+import type { Json } from "../../protocol/http/responses.ts";
+import { canonical } from "../../runs/format/values/input-hash.ts";
 
 test.each<[string, unknown, string]>([
   ["sorts fields at each depth", { b: [{ d: 1, c: 2 }], a: null }, '{"a":null,"b":[{"c":2,"d":1}]}'],

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { changesByHand } from "../../runs/format/internal.js";
+import { changesByHand } from "../../runs/format/internal.ts";
 
 const secret = "0".repeat(32);
 

@@ -1,9 +1,9 @@
 /** The runs that the SDK keeps for schedules and limits are hidden from lists, and safe from steering. */
 import { beforeEach, expect, test } from "vitest";
-import { cancelChannel } from "../../protocol/frozen/names.js";
-import { schedules, scheduler } from "../../sdk/schedules.js";
-import { workflow } from "../../sdk/sdk.js";
-import { cluster, failureOf, listOf, useTestCluster } from "../sdk/cluster-fixture.js";
+import { cancelChannel } from "../../protocol/frozen/names.ts";
+import { schedules, scheduler } from "../../sdk/schedules.ts";
+import { workflow } from "../../sdk/sdk.ts";
+import { cluster, failureOf, listOf, useTestCluster } from "../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

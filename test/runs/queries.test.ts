@@ -1,12 +1,12 @@
 /** Queries over runs: what they select, what they refuse, and how they count and change. */
 import { describe, expect, test, vi } from "vitest";
-import { groupsMax } from "../../protocol/http/queries.js";
-import type { Client, Fetch, ListRunsOptions, SlctError } from "../../sdk/client.js";
-import { Failure, workflow, type RunContext } from "../../sdk/sdk.js";
-import type { MemoryNode } from "../../src/testing/memory-node.js";
-import { ask } from "../api/run-fixture.js";
-import { invoke } from "../cli/invoke.js";
-import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
+import { groupsMax } from "../../protocol/http/queries.ts";
+import type { Client, Fetch, ListRunsOptions, SlctError } from "../../sdk/client.ts";
+import { Failure, workflow, type RunContext } from "../../sdk/sdk.ts";
+import type { MemoryNode } from "../../src/testing/memory-node.ts";
+import { ask } from "../api/run-fixture.ts";
+import { invoke } from "../cli/invoke.ts";
+import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** A retry continues the children that the failure of a sibling has cancelled. */
 import { beforeEach, expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,10 +1,10 @@
 /** What a step notes for the timeline, and that its name has no meaning there. */
 import { expect, test } from "vitest";
-import { summarize } from "../../runs/format/values/step-summary.js";
-import { tokensOf } from "../../runs/views/timeline-tokens.js";
-import { activity, encrypted, implement, typed, workflow, type RunContext, type StepNotes } from "../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
-import { pass, startWorker } from "./fixture.js";
+import { summarize } from "../../runs/format/values/step-summary.ts";
+import { tokensOf } from "../../runs/views/timeline-tokens.ts";
+import { activity, encrypted, implement, typed, workflow, type RunContext, type StepNotes } from "../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { pass, startWorker } from "./fixture.ts";
 
 useTestCluster();
 

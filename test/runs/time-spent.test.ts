@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { RecordOut, RunSummaryOut } from "../../protocol/http/runs.js";
-import { piecesOf, queuedMs, slicesOf, timeSpent, withAwaited, type Piece } from "../../runs/views/time-spent.js";
+import type { RecordOut, RunSummaryOut } from "../../protocol/http/runs.ts";
+import { piecesOf, queuedMs, slicesOf, timeSpent, withAwaited, type Piece } from "../../runs/views/time-spent.ts";
 
 const nowMs = 1000;
 const record = (more: Partial<RecordOut>): RecordOut => ({ Op: "1", Kind: "step", Status: "completed", ...more });

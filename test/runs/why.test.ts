@@ -1,13 +1,13 @@
 /** `slct run why` speaks of what the code waits for, with the names that the user wrote. */
 import { expect, test } from "vitest";
-import { keyPart } from "../../protocol/frozen/limits.js";
-import { limitOut } from "../../runs/requests/limits/limits.js";
-import { encrypted } from "../../sdk/client.js";
-import { Failure, object, typed, workflow, type RunContext } from "../../sdk/sdk.js";
-import { readFacts } from "../../src/cli/why/facts.js";
-import { whyText } from "../../src/cli/why/text.js";
-import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
-import { pass, recordsOf, startWorker, work } from "./fixture.js";
+import { keyPart } from "../../protocol/frozen/limits.ts";
+import { limitOut } from "../../runs/requests/limits/limits.ts";
+import { encrypted } from "../../sdk/client.ts";
+import { Failure, object, typed, workflow, type RunContext } from "../../sdk/sdk.ts";
+import { readFacts } from "../../src/cli/why/facts.ts";
+import { whyText } from "../../src/cli/why/text.ts";
+import { cluster, useTestCluster } from "../sdk/cluster-fixture.ts";
+import { pass, recordsOf, startWorker, work } from "./fixture.ts";
 
 useTestCluster();
 

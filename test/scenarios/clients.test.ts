@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { Command } from "../../select/command.js";
-import { openMember, type LocalNode } from "../cluster/local-member.js";
-import { Network } from "../cluster/network.js";
+import type { Command } from "../../select/command.ts";
+import { openMember, type LocalNode } from "../cluster/local-member.ts";
+import { Network } from "../cluster/network.ts";
 
 const ids = ["n1", "n2", "n3"];
 const values = 100;

@@ -2,11 +2,11 @@
  * Group N, tested on the engine alone: each entry is applied to two replicas, one of which restarts before every entry.
  */
 import { describe, expect, test } from "vitest";
-import { keys } from "../../select/keys.js";
-import type { Command } from "../../select/command.js";
-import type { EngineResponse, Effect, StateDelivery, Outcome } from "../../select/outcome.js";
-import type { CaseSpec, Result, SelectSpec, State } from "../../select/types.js";
-import { TestEngine, poll, put, recv, ref, send } from "../select/engine-fixture.js";
+import { keys } from "../../select/keys.ts";
+import type { Command } from "../../select/command.ts";
+import type { EngineResponse, Effect, StateDelivery, Outcome } from "../../select/outcome.ts";
+import type { CaseSpec, Result, SelectSpec, State } from "../../select/types.ts";
+import { TestEngine, poll, put, recv, ref, send } from "../select/engine-fixture.ts";
 
 const text = (value: string) => new TextEncoder().encode(JSON.stringify(value));
 const textOf = (data?: Uint8Array) =>

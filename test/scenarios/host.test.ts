@@ -2,9 +2,9 @@
  * Rows that concern both the Raft core and its host: how requests end when their proposals and reads do.
  */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { SlctError } from "../../protocol/errors.js";
-import { settled } from "../cluster/engine.js";
-import { Mesh, timeoutMs } from "../cluster/mesh.js";
+import type { SlctError } from "../../protocol/errors.ts";
+import { settled } from "../cluster/engine.ts";
+import { Mesh, timeoutMs } from "../cluster/mesh.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["performance"] });

@@ -1,18 +1,18 @@
 /**
  * A {@link Timeline} in which each node applies the committed entries to its own select engine, as in cluster/driver.ts.
  */
-import type { NodeId } from "../../raft/types.js";
-import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
-import type { Command } from "../../select/command.js";
-import { waitersIn } from "../../select/channels/chan.js";
-import { keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { Outcome } from "../../select/outcome.js";
-import type { PendingRecord } from "../../select/leases/pending.js";
-import type { Chan, Demand, State } from "../../select/types.js";
-import { settings } from "../select/engine-fixture.js";
-import { Timeline } from "./timeline.js";
-import { MapView } from "../../select/view.js";
+import type { NodeId } from "../../raft/types.ts";
+import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.ts";
+import type { Command } from "../../select/command.ts";
+import { waitersIn } from "../../select/channels/chan.ts";
+import { keys } from "../../select/keys.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Outcome } from "../../select/outcome.ts";
+import type { PendingRecord } from "../../select/leases/pending.ts";
+import type { Chan, Demand, State } from "../../select/types.ts";
+import { settings } from "../select/engine-fixture.ts";
+import { Timeline } from "./timeline.ts";
+import { MapView } from "../../select/view.ts";
 
 const entryVersion = 1;
 const sides = ["send", "recv"] as const;

@@ -2,12 +2,12 @@
  * Rows of group N that depend on replication: requests during a change of leader, and the order on all replicas.
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { problems } from "../../api/error-table.js";
-import type { Command } from "../../select/command.js";
-import type { EngineResponse } from "../../select/outcome.js";
-import type { SelectSpec } from "../../select/types.js";
-import { now, put, recv } from "../select/engine-fixture.js";
-import { Replicas, type Ask } from "./replicas.js";
+import { problems } from "../../api/error-table.ts";
+import type { Command } from "../../select/command.ts";
+import type { EngineResponse } from "../../select/outcome.ts";
+import type { SelectSpec } from "../../select/types.ts";
+import { now, put, recv } from "../select/engine-fixture.ts";
+import { Replicas, type Ask } from "./replicas.ts";
 
 let cluster: Replicas;
 beforeEach(() => (cluster = new Replicas()));

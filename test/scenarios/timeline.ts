@@ -3,9 +3,9 @@
  * which they were sent, unless their link is cut or clogged. A write takes a separate round, so that a node can die
  * during a write. The invariants of test/raft check every step.
  */
-import type { Entry, Message, NodeId, Term } from "../../raft/types.js";
-import { Invariants } from "../raft/invariants.js";
-import { TestNode, randomOf, type NodeSetup } from "../raft/node.js";
+import type { Entry, Message, NodeId, Term } from "../../raft/types.ts";
+import { Invariants } from "../raft/invariants.ts";
+import { TestNode, randomOf, type NodeSetup } from "../raft/node.ts";
 
 /** The shortest election timeout in all scenarios, in ticks. The longest one is almost twice that. */
 export const T = 10;

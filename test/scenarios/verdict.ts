@@ -1,7 +1,7 @@
 /**
  * The results of a test run for the rows of a catalogue, and a table of them.
  */
-import { idsOf, type Group, type Row } from "./catalogue.js";
+import { idsOf, type Group, type Row } from "./catalogue.ts";
 
 /** One test that ran. */
 export interface Ran {

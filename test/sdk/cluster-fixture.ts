@@ -2,9 +2,9 @@
  * One cluster in memory for each test of a file, and a run to run on it.
  */
 import { afterEach, beforeEach } from "vitest";
-import type { RunningData } from "../../runs/format/run.js";
-import { workflow, type Failure, type RunContext, type WorkerOptions } from "../../sdk/sdk.js";
-import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../src/testing/testing.js";
+import type { RunningData } from "../../runs/format/run.ts";
+import { workflow, type Failure, type RunContext, type WorkerOptions } from "../../sdk/sdk.ts";
+import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../src/testing/testing.ts";
 
 /** The cluster of the current test, in files that call {@link useTestCluster}. */
 export let cluster: TestCluster;

@@ -8,10 +8,10 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
-import { builtFile } from "../../src/cli/local/project.js";
-import { createClient } from "../../sdk/client.js";
-import { ProcessCluster, waitFor } from "../e2e/harness.js";
-import { order } from "../e2e/sdk/sdk-orders.js";
+import { builtFile } from "../../src/cli/local/project.ts";
+import { createClient } from "../../sdk/client.ts";
+import { ProcessCluster, waitFor } from "../e2e/harness.ts";
+import { order } from "../e2e/sdk/sdk-orders.ts";
 
 const program = builtFile("test/e2e/sdk/sdk-worker.js");
 const orders = 20;

@@ -2,10 +2,10 @@
  * States with a callback: how long they are tried, and what users are told.
  */
 import { describe, expect, test } from "vitest";
-import type { Command } from "../../select/command.js";
-import { keys } from "../../select/keys.js";
-import type { State } from "../../select/types.js";
-import { now, put, recv, settings, TestEngine } from "./engine-fixture.js";
+import type { Command } from "../../select/command.ts";
+import { keys } from "../../select/keys.ts";
+import type { State } from "../../select/types.ts";
+import { now, put, recv, settings, TestEngine } from "./engine-fixture.ts";
 
 const callback = { type: 1, uri: "http://x/" } as const;
 const dayMs = 86_400_000;

@@ -2,11 +2,11 @@
  * What a checkpoint writes.
  */
 import { expect, test } from "vitest";
-import { cancelSelect } from "../../protocol/frozen/names.js";
-import { keys } from "../../select/keys.js";
-import { changesOf } from "../../select/states/history.js";
-import type { PutResponse, State } from "../../select/types.js";
-import { now, put, recv, TestEngine } from "./engine-fixture.js";
+import { cancelSelect } from "../../protocol/frozen/names.ts";
+import { keys } from "../../select/keys.ts";
+import { changesOf } from "../../select/states/history.ts";
+import type { PutResponse, State } from "../../select/types.ts";
+import { now, put, recv, TestEngine } from "./engine-fixture.ts";
 
 function held(selects = [now()]) {
   const engine = new TestEngine();

@@ -2,10 +2,10 @@
  * A channel where many wait is closed, or gets a buffer: one entry wakes a limited number of them.
  */
 import { expect, test } from "vitest";
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import type { Chan, SelectSpec, State } from "../../select/types.js";
-import { releasedMax } from "../../select/select.js";
-import { now, poll, put, recv, ref, send, settings, TestEngine } from "./engine-fixture.js";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import type { Chan, SelectSpec, State } from "../../select/types.ts";
+import { releasedMax } from "../../select/select.ts";
+import { now, poll, put, recv, ref, send, settings, TestEngine } from "./engine-fixture.ts";
 
 const many = 2 * releasedMax + 50;
 const close = { kind: "close", chan: "c" } as const;

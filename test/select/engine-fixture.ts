@@ -1,13 +1,13 @@
 /**
  * An engine that counts what it reads and writes, with short names for commands and responses.
  */
-import { compareDue, isDeadlineKey, keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { Command, PutCommand } from "../../select/command.js";
-import type { EngineResponse, Effect, Refusal } from "../../select/outcome.js";
-import type { PendingRecord } from "../../select/leases/pending.js";
-import type { Demand, Ref, SelectSpec } from "../../select/types.js";
-import { MapView } from "../../select/view.js";
+import { compareDue, isDeadlineKey, keys } from "../../select/keys.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Command, PutCommand } from "../../select/command.ts";
+import type { EngineResponse, Effect, Refusal } from "../../select/outcome.ts";
+import type { PendingRecord } from "../../select/leases/pending.ts";
+import type { Demand, Ref, SelectSpec } from "../../select/types.ts";
+import { MapView } from "../../select/view.ts";
 
 export const settings = {
   attemptsMax: 2,

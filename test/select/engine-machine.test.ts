@@ -3,12 +3,12 @@
  * commands that make no sense.
  */
 import { describe, expect, test } from "vitest";
-import { keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { Command } from "../../select/command.js";
-import type { SelectSpec } from "../../select/types.js";
-import { TestEngine, now, poll, put, recv, ref, send, settings } from "./engine-fixture.js";
-import { MapView } from "../../select/view.js";
+import { keys } from "../../select/keys.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Command } from "../../select/command.ts";
+import type { SelectSpec } from "../../select/types.ts";
+import { TestEngine, now, poll, put, recv, ref, send, settings } from "./engine-fixture.ts";
+import { MapView } from "../../select/view.ts";
 
 test("before the first `configure` everything is refused, and nothing is written", () => {
   const view = new MapView();

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { pick, sipHash, tokenOf, wordOf } from "../../select/order.js";
+import { pick, sipHash, tokenOf, wordOf } from "../../select/order.ts";
 
 const key = Uint8Array.from({ length: 16 }, (_, i) => i);
 

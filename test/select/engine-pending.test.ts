@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { PendingStates } from "../../select/leases/pending.js";
-import { Random } from "../../tools/random.js";
+import { PendingStates } from "../../select/leases/pending.ts";
+import { Random } from "../../tools/random.ts";
 
 test("finds the oldest state under any prefix, as a scan would", () => {
   const random = new Random(1);

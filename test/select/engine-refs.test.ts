@@ -2,8 +2,8 @@
  * Requests that wait: repeated, replaced, served, withdrawn, and after a restart.
  */
 import { describe, expect, test } from "vitest";
-import type { Command } from "../../select/command.js";
-import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-fixture.js";
+import type { Command } from "../../select/command.ts";
+import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-fixture.ts";
 
 describe("plain requests", () => {
   test("a repetition waits together with the first one, and both are served", () => {

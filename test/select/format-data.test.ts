@@ -3,10 +3,10 @@
  * record of the state, large data has a record of its own.
  */
 import { describe, expect, test } from "vitest";
-import { dataInStateMax, dataOf } from "../../select/states/data.js";
-import { keys } from "../../select/keys.js";
-import type { Raw, State } from "../../select/types.js";
-import { TestEngine, now, put } from "./engine-fixture.js";
+import { dataInStateMax, dataOf } from "../../select/states/data.ts";
+import { keys } from "../../select/keys.ts";
+import type { Raw, State } from "../../select/types.ts";
+import { TestEngine, now, put } from "./engine-fixture.ts";
 
 const of = (bytes: number): Raw => new Uint8Array(Buffer.from(`"${"x".repeat(bytes - 2)}"`));
 const sizes = { none: undefined, small: of(dataInStateMax), large: of(dataInStateMax + 1) } as const;

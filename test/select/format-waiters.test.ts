@@ -3,10 +3,10 @@
  * part of the record of its channel, others have records of their own.
  */
 import { describe, expect, test } from "vitest";
-import { waitersIn } from "../../select/channels/chan.js";
-import { keys } from "../../select/keys.js";
-import type { CaseSpec, Chan, Waiter } from "../../select/types.js";
-import { TestEngine, put } from "./engine-fixture.js";
+import { waitersIn } from "../../select/channels/chan.ts";
+import { keys } from "../../select/keys.ts";
+import type { CaseSpec, Chan, Waiter } from "../../select/types.ts";
+import { TestEngine, put } from "./engine-fixture.ts";
 
 type Side = Waiter["side"];
 const sides: readonly Side[] = ["recv", "send"];

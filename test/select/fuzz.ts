@@ -4,14 +4,14 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { expect } from "vitest";
-import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
-import { isDeadlineKey } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { Command, Extras } from "../../select/command.js";
-import type { CaseSpec, Raw, Ref, SelectSpec } from "../../select/types.js";
-import { Random } from "../../tools/random.js";
-import { settings } from "../../tools/sim/model/draw/steps.js";
-import { MapView } from "../../select/view.js";
+import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.ts";
+import { isDeadlineKey } from "../../select/keys.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Command, Extras } from "../../select/command.ts";
+import type { CaseSpec, Raw, Ref, SelectSpec } from "../../select/types.ts";
+import { Random } from "../../tools/random.ts";
+import { settings } from "../../tools/sim/model/draw/steps.ts";
+import { MapView } from "../../select/view.ts";
 
 const commandsPerRun = 100;
 

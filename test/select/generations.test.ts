@@ -1,11 +1,11 @@
 /** The seeds of idempotency keys, while the group of an ID fills up. */
 import { expect, test } from "vitest";
-import { keys } from "../../select/keys.js";
-import { restoreKey, type Restore } from "../../select/restore.js";
-import { dataOf } from "../../select/states/data.js";
-import { keyOf } from "../../select/states/generations.js";
-import type { State } from "../../select/types.js";
-import { TestEngine } from "./engine-fixture.js";
+import { keys } from "../../select/keys.ts";
+import { restoreKey, type Restore } from "../../select/restore.ts";
+import { dataOf } from "../../select/states/data.ts";
+import { keyOf } from "../../select/states/generations.ts";
+import type { State } from "../../select/types.ts";
+import { TestEngine } from "./engine-fixture.ts";
 
 const placeholder = "0".repeat(32);
 const neighbours: string[] = [];

@@ -1,10 +1,10 @@
 /** The stored form of commands that share an entry. */
 import { expect, test } from "vitest";
-import { decodeEntry, encodeEntry } from "../../cluster/codec.js";
-import type { Command } from "../../select/command.js";
-import { Machine } from "../../select/machine.js";
-import { MapView } from "../../select/view.js";
-import { settings } from "./engine-fixture.js";
+import { decodeEntry, encodeEntry } from "../../cluster/codec.ts";
+import type { Command } from "../../select/command.ts";
+import { Machine } from "../../select/machine.ts";
+import { MapView } from "../../select/view.ts";
+import { settings } from "./engine-fixture.ts";
 
 test("a stored group is read and applied", () => {
   const stored = Buffer.from(

@@ -1,13 +1,13 @@
 /** Commands that share an entry do what they would do one after the other, and nobody sees a part of it. */
 import { expect } from "vitest";
-import type { Command } from "../../select/command.js";
-import { keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { Applied } from "../../select/outcome.js";
-import type { State } from "../../select/types.js";
-import { MapView } from "../../select/view.js";
-import { Random } from "../../tools/random.js";
-import { logOf, stepsOf } from "./run.js";
+import type { Command } from "../../select/command.ts";
+import { keys } from "../../select/keys.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Applied } from "../../select/outcome.ts";
+import type { State } from "../../select/types.ts";
+import { MapView } from "../../select/view.ts";
+import { Random } from "../../tools/random.ts";
+import { logOf, stepsOf } from "./run.ts";
 
 /** Refuses a record that is called new and is not. */
 class StrictView extends MapView {

@@ -1,8 +1,8 @@
 /** The stored form of a history, and the bounds of the memory of traffic. */
 import { expect, test } from "vitest";
-import { changesOf } from "../../select/states/history.js";
-import { groupOf, namesMax, Traffic } from "../../cluster/inspect/traffic.js";
-import type { State } from "../../select/types.js";
+import { changesOf } from "../../select/states/history.ts";
+import { groupOf, namesMax, Traffic } from "../../cluster/inspect/traffic.ts";
+import type { State } from "../../select/types.ts";
 
 test("a stored history is read", () => {
   const page = `["created",5,1,null,null]\n${'["changed",6,2]\n'.repeat(7)}`;

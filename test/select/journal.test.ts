@@ -2,11 +2,11 @@
  * Journals of states: many entries are removed in pieces, and the limit.
  */
 import { expect, test } from "vitest";
-import { removedMax } from "../../select/channels/chan.js";
-import { checkJournal, entriesOf, journalMax } from "../../select/states/journal.js";
-import { keys } from "../../select/keys.js";
-import type { State } from "../../select/types.js";
-import { now, put, TestEngine } from "./engine-fixture.js";
+import { removedMax } from "../../select/channels/chan.ts";
+import { checkJournal, entriesOf, journalMax } from "../../select/states/journal.ts";
+import { keys } from "../../select/keys.ts";
+import type { State } from "../../select/types.ts";
+import { now, put, TestEngine } from "./engine-fixture.ts";
 
 const entries = (count: number, text = "old") =>
   Array.from({ length: count }, () => new Uint8Array(Buffer.from(`"${text}"`)));

@@ -8,9 +8,9 @@
  * the position in the command, counted from 1. `keep` sends a parked select again as it was written, `echo` as it is
  * returned (times absolute), `carry` with its `Result` still on it.
  */
-import { ruleId } from "../../protocol/frozen/limits.js";
-import { respell } from "../../tools/sim/model/draw/spelling.js";
-import type { Bound, CaseSpec, ChanId, Need, Raw, Ref, RunMeant, Select, SelectSpec } from "../../select/types.js";
+import { ruleId } from "../../protocol/frozen/limits.ts";
+import { respell } from "../../tools/sim/model/draw/spelling.ts";
+import type { Bound, CaseSpec, ChanId, Need, Raw, Ref, RunMeant, Select, SelectSpec } from "../../select/types.ts";
 
 /** What a line refers to by name. */
 export interface Names {

@@ -1,8 +1,8 @@
 /** Who gets a run whose lease has ended while the cluster was away. */
 import { expect, test } from "vitest";
-import { keys } from "../../select/keys.js";
-import type { State } from "../../select/types.js";
-import { TestEngine } from "./engine-fixture.js";
+import { keys } from "../../select/keys.ts";
+import type { State } from "../../select/types.ts";
+import { TestEngine } from "./engine-fixture.ts";
 
 test.for([
   ["in time, so any worker gets the run at once", 1000, undefined],

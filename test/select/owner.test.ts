@@ -2,11 +2,11 @@
  * Channels of states that are gone: they count as not there at once, and are removed in pieces.
  */
 import { expect, test } from "vitest";
-import { removedMax } from "../../select/channels/chan.js";
-import { dueOf, keys } from "../../select/keys.js";
-import type { Deadline } from "../../select/timers/timer.js";
-import type { Chan } from "../../select/types.js";
-import { put, recv, send, settings, TestEngine } from "./engine-fixture.js";
+import { removedMax } from "../../select/channels/chan.ts";
+import { dueOf, keys } from "../../select/keys.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
+import type { Chan } from "../../select/types.ts";
+import { put, recv, send, settings, TestEngine } from "./engine-fixture.ts";
 
 const dayMs = 86_400_000;
 

@@ -1,17 +1,17 @@
 /** A state that has ended is one record, and readers cannot tell. The model test checks that the engine cannot either. */
 import { expect, test } from "vitest";
-import { listChans, listStates, readChan, readState, type Readable } from "../../cluster/requests/queries.js";
-import { changesOf } from "../../select/states/history.js";
-import { rawOf } from "../../select/json.js";
-import { compareKeys, keys } from "../../select/keys.js";
-import { packedBytesMax } from "../../select/states/packing.js";
-import type { PutCommand } from "../../select/command.js";
-import type { Deadline } from "../../select/timers/timer.js";
-import { MapView } from "../../select/view.js";
-import type { State } from "../../select/types.js";
-import { Random } from "../../tools/random.js";
-import { unpackAll } from "../../tools/sim/model/checks/packed.js";
-import { put, recv, settings, TestEngine } from "./engine-fixture.js";
+import { listChans, listStates, readChan, readState, type Readable } from "../../cluster/requests/queries.ts";
+import { changesOf } from "../../select/states/history.ts";
+import { rawOf } from "../../select/json.ts";
+import { compareKeys, keys } from "../../select/keys.ts";
+import { packedBytesMax } from "../../select/states/packing.ts";
+import type { PutCommand } from "../../select/command.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
+import { MapView } from "../../select/view.ts";
+import type { State } from "../../select/types.ts";
+import { Random } from "../../tools/random.ts";
+import { unpackAll } from "../../tools/sim/model/checks/packed.ts";
+import { put, recv, settings, TestEngine } from "./engine-fixture.ts";
 
 /** Starts a run that ends at once. */
 function finished(id: string, more: Partial<PutCommand> = {}): PutCommand {

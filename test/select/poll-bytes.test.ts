@@ -2,8 +2,8 @@
  * Large states in one poll: it takes as many as fit.
  */
 import { expect, test } from "vitest";
-import { pollBytesMax } from "../../select/leases/demand.js";
-import { now, poll, put, ref, TestEngine } from "./engine-fixture.js";
+import { pollBytesMax } from "../../select/leases/demand.ts";
+import { now, poll, put, ref, TestEngine } from "./engine-fixture.ts";
 
 const data = Buffer.from(JSON.stringify("订".repeat(pollBytesMax / 8)));
 

@@ -1,9 +1,9 @@
 /**
  * The output side of the transcript language: records, outcomes and effects → lines with stable names.
  */
-import { readRuleId } from "../../protocol/frozen/limits.js";
-import type { EngineResponse, Effect, StateDelivery, Outcome, Refusal } from "../../select/outcome.js";
-import type { Case, Chan, Need, Owner, PutResponse, Raw, Ref, Result, State } from "../../select/types.js";
+import { readRuleId } from "../../protocol/frozen/limits.ts";
+import type { EngineResponse, Effect, StateDelivery, Outcome, Refusal } from "../../select/outcome.ts";
+import type { Case, Chan, Need, Owner, PutResponse, Raw, Ref, Result, State } from "../../select/types.ts";
 
 /** How the transcript calls what has no readable name of its own. */
 export interface Namer {

@@ -2,10 +2,10 @@
  * The tests of the engine with random commands, for a range of seeds.
  */
 import { expect, test } from "vitest";
-import { seedsFrom } from "../seeds.js";
-import { checkFuzzed } from "./fuzz.js";
-import { checkGroups } from "./groups.js";
-import { describe as describeFailure, runSteps, shrink, stepsOf } from "./run.js";
+import { seedsFrom } from "../seeds.ts";
+import { checkFuzzed } from "./fuzz.ts";
+import { checkGroups } from "./groups.ts";
+import { describe as describeFailure, runSteps, shrink, stepsOf } from "./run.ts";
 
 const commandsPerSequence = 60;
 

@@ -2,12 +2,12 @@
  * The engine and its model agree on how long a failed state stays. Random commands rarely build these cases.
  */
 import { expect, test } from "vitest";
-import { cancelledLabel, owedLabel, resultChannel } from "../../protocol/frozen/names.js";
-import type { Command, PutCommand } from "../../select/command.js";
-import { keys } from "../../select/keys.js";
-import type { State } from "../../select/types.js";
-import { settings } from "../../tools/sim/model/draw/steps.js";
-import { playScript } from "./run.js";
+import { cancelledLabel, owedLabel, resultChannel } from "../../protocol/frozen/names.ts";
+import type { Command, PutCommand } from "../../select/command.ts";
+import { keys } from "../../select/keys.ts";
+import type { State } from "../../select/types.ts";
+import { settings } from "../../tools/sim/model/draw/steps.ts";
+import { playScript } from "./run.ts";
 
 const { retentionMs } = settings;
 const halfMs = retentionMs / 2;

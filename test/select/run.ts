@@ -2,23 +2,23 @@
  * Runs one seeded sequence of commands against the engine, the naive model, and a second engine that restarts midway.
  */
 import { isDeepStrictEqual } from "node:util";
-import { compareDue, keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { Command, Entry } from "../../select/command.js";
-import type { Applied } from "../../select/outcome.js";
-import type { Deadline } from "../../select/timers/timer.js";
-import type { State } from "../../select/types.js";
-import { compareRecords, findDeadline, modelNames } from "../../tools/sim/model/checks/compare.js";
-import { Random } from "../../tools/random.js";
-import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/checks/invariants.js";
-import { Ledger } from "../../tools/sim/model/checks/ledger.js";
-import { Model } from "../../tools/sim/model/model.js";
-import { lapsedStarts } from "../../tools/sim/model/checks/packed.js";
-import { commandOf, pauseOf, settings } from "../../tools/sim/model/draw/steps.js";
-import { canon } from "../../tools/sim/model/verdict.js";
-import { demand } from "../../tools/sim/model/model-error.js";
-import type { ModelSelect, ModelState } from "../../tools/sim/model/records.js";
-import { MapView } from "../../select/view.js";
+import { compareDue, keys } from "../../select/keys.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Command, Entry } from "../../select/command.ts";
+import type { Applied } from "../../select/outcome.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
+import type { State } from "../../select/types.ts";
+import { compareRecords, findDeadline, modelNames } from "../../tools/sim/model/checks/compare.ts";
+import { Random } from "../../tools/random.ts";
+import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/checks/invariants.ts";
+import { Ledger } from "../../tools/sim/model/checks/ledger.ts";
+import { Model } from "../../tools/sim/model/model.ts";
+import { lapsedStarts } from "../../tools/sim/model/checks/packed.ts";
+import { commandOf, pauseOf, settings } from "../../tools/sim/model/draw/steps.ts";
+import { canon } from "../../tools/sim/model/verdict.ts";
+import { demand } from "../../tools/sim/model/model-error.ts";
+import type { ModelSelect, ModelState } from "../../tools/sim/model/records.ts";
+import { MapView } from "../../select/view.ts";
 
 const baseMs = 1_700_000_000_000;
 const dayMs = 86_400_000;

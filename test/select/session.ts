@@ -2,19 +2,19 @@
  * One engine under test behind the transcript language: a virtual clock, names for locks and waiters, and the
  * invariants checked after every entry.
  */
-import { InvariantError } from "../../protocol/frozen/invariant.js";
-import { chanSeen, waitersIn } from "../../select/channels/chan.js";
-import { dataOf } from "../../select/states/data.js";
-import { entriesOf } from "../../select/states/journal.js";
-import { compareDue, dueOf, isDeadlineKey, keys } from "../../select/keys.js";
-import { unpackAll } from "../../tools/sim/model/checks/packed.js";
-import { Machine } from "../../select/machine.js";
-import type { Command } from "../../select/command.js";
-import type { Applied } from "../../select/outcome.js";
-import type { Raw, Ref, Select, State } from "../../select/types.js";
-import { parseCommand } from "./command.js";
-import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/checks/invariants.js";
-import { parseDuration, type Names } from "./language.js";
+import { InvariantError } from "../../protocol/frozen/invariant.ts";
+import { chanSeen, waitersIn } from "../../select/channels/chan.ts";
+import { dataOf } from "../../select/states/data.ts";
+import { entriesOf } from "../../select/states/journal.ts";
+import { compareDue, dueOf, isDeadlineKey, keys } from "../../select/keys.ts";
+import { unpackAll } from "../../tools/sim/model/checks/packed.ts";
+import { Machine } from "../../select/machine.ts";
+import type { Command } from "../../select/command.ts";
+import type { Applied } from "../../select/outcome.ts";
+import type { Raw, Ref, Select, State } from "../../select/types.ts";
+import { parseCommand } from "./command.ts";
+import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/checks/invariants.ts";
+import { parseDuration, type Names } from "./language.ts";
 import {
   fromRaw,
   printChannel,
@@ -24,8 +24,8 @@ import {
   printTime,
   printWhole,
   type Namer,
-} from "./print.js";
-import { MapView } from "../../select/view.js";
+} from "./print.ts";
+import { MapView } from "../../select/view.ts";
 
 const baseMs = 1_700_000_000_000;
 

@@ -3,8 +3,8 @@
  */
 import { join } from "node:path";
 import { test } from "vitest";
-import { checkTranscript, listTranscripts } from "../datadriven.js";
-import { Session } from "./session.js";
+import { checkTranscript, listTranscripts } from "../datadriven.ts";
+import { Session } from "./session.ts";
 
 const folder = join(import.meta.dirname, "transcripts");
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { signInLines, unionOf } from "../../api/access/sign-in.js";
-import { fingerprintOf, hashOf, parseRights, writeRights } from "../../api/access/tokens.js";
-import { readTokens } from "../../src/node/files.js";
+import { signInLines, unionOf } from "../../api/access/sign-in.ts";
+import { fingerprintOf, hashOf, parseRights, writeRights } from "../../api/access/tokens.ts";
+import { readTokens } from "../../src/node/files.ts";
 
 const issuer = "oidc:issuer https://login.example/shop\noidc:client slct\n";
 const token = `ops admin ${hashOf("ops")}\n`;

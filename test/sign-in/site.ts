@@ -1,11 +1,11 @@
 /** An issuer, and an API that trusts it, until the end of the test. */
 import { onTestFinished } from "vitest";
-import type { KeyTimes } from "../../api/access/issuer-keys.js";
-import { TokenList } from "../../api/access/token-list.js";
-import { hashOf } from "../../api/access/tokens.js";
-import { readTokens } from "../../src/node/files.js";
-import { startLocalServer } from "../api/local-server.js";
-import { TestIssuer } from "./issuer.js";
+import type { KeyTimes } from "../../api/access/issuer-keys.ts";
+import { TokenList } from "../../api/access/token-list.ts";
+import { hashOf } from "../../api/access/tokens.ts";
+import { readTokens } from "../../src/node/files.ts";
+import { startLocalServer } from "../api/local-server.ts";
+import { TestIssuer } from "./issuer.ts";
 
 export const groupLines = "group:finance signal expense/ read expense/\ngroup:staff write jobs\n";
 

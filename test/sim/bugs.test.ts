@@ -3,8 +3,8 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { bugs } from "../../tools/sim/bugs/catalogue.js";
-import { mutate } from "../../tools/sim/bugs/mutant.js";
+import { bugs } from "../../tools/sim/bugs/catalogue.ts";
+import { mutate } from "../../tools/sim/bugs/mutant.ts";
 
 test("there are at least 20 planted bugs, each with a different name", () => {
   expect(bugs.length).toBeGreaterThanOrEqual(20);

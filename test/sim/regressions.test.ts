@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { replay, type Case } from "../../tools/sim/shrink.js";
+import { replay, type Case } from "../../tools/sim/shrink.ts";
 
 const directory = "test/sim/regressions";
 

@@ -4,11 +4,11 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ExpectStatic } from "vitest";
-import { createClient, supersedes, type Published } from "../../sdk/client.js";
-import type { RunOut, TimelineOut } from "../../protocol/http/runs.js";
-import { waitFor } from "../e2e/harness.js";
-import type { Stage } from "./stage.js";
-import type { Action, Story } from "./story.js";
+import { createClient, supersedes, type Published } from "../../sdk/client.ts";
+import type { RunOut, TimelineOut } from "../../protocol/http/runs.ts";
+import { waitFor } from "../e2e/harness.ts";
+import type { Stage } from "./stage.ts";
+import type { Action, Story } from "./story.ts";
 
 const ended = ["completed", "failed", "cancelled", "terminated"];
 /** All stories share a worker, so each new session of one story also holds up the others. */

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { activity, implement, worker, workflow, type Worker } from "../../sdk/sdk.js";
-import { root } from "../tidy/sources.js";
+import { activity, implement, worker, workflow, type Worker } from "../../sdk/sdk.ts";
+import { root } from "../tidy/sources.ts";
 
 export const reference = [process.execPath, join(root, "dist/test/stories/program.js")];
 

@@ -2,7 +2,7 @@
  * Who may import whom: one row per folder, the first matching row counts. A row that is not closed may also
  * import protocol/ and the pure parts of runs/.
  */
-import type { Import, Source } from "./sources.js";
+import type { Import, Source } from "./sources.ts";
 
 interface Row {
   readonly from: RegExp;

@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "./sources.js";
+import { root } from "./sources.ts";
 
 const homes = /^(migrations\/|test\/migrations\/|CHANGELOG\.md$|docs\/upgrades\.md$)/;
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string };

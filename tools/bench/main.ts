@@ -5,22 +5,22 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found } from "./figures.js";
-import { parseOptions, usage, type BenchOptions } from "./options.js";
-import { backup } from "./runs/backup.js";
-import { cells } from "./runs/cells.js";
-import { failover } from "./runs/failover.js";
-import { full } from "./runs/full.js";
-import { guard } from "./runs/guard.js";
-import { keptRuns } from "./runs/kept-runs.js";
-import { profileText } from "./runs/profile.js";
-import { queries } from "./runs/queries.js";
-import { scale } from "./runs/scale.js";
-import { steps } from "./runs/steps.js";
-import { suite } from "./runs/suite.js";
-import { workflows } from "./runs/workflows.js";
-import { SlctCluster, type SlctOptions } from "./slct.js";
-import { judgedRows } from "./targets.js";
+import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found } from "./figures.ts";
+import { parseOptions, usage, type BenchOptions } from "./options.ts";
+import { backup } from "./runs/backup.ts";
+import { cells } from "./runs/cells.ts";
+import { failover } from "./runs/failover.ts";
+import { full } from "./runs/full.ts";
+import { guard } from "./runs/guard.ts";
+import { keptRuns } from "./runs/kept-runs.ts";
+import { profileText } from "./runs/profile.ts";
+import { queries } from "./runs/queries.ts";
+import { scale } from "./runs/scale.ts";
+import { steps } from "./runs/steps.ts";
+import { suite } from "./runs/suite.ts";
+import { workflows } from "./runs/workflows.ts";
+import { SlctCluster, type SlctOptions } from "./slct.ts";
+import { judgedRows } from "./targets.ts";
 
 const hottestCount = 12;
 

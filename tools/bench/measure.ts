@@ -1,9 +1,9 @@
 /** Measures the rate, latency and cost of one workload on one subject. */
-import type { Values } from "./figures.js";
-import { sum, summarize } from "./load/statistics.js";
-import { closedLoop, machineClock, openLoop, Samples } from "./load/loops.js";
-import { ownCpuSeconds, usageOf } from "./load/usage.js";
-import { WrongResponse, type Closable, type Subject, type Workload } from "./load/workload.js";
+import type { Values } from "./figures.ts";
+import { sum, summarize } from "./load/statistics.ts";
+import { closedLoop, machineClock, openLoop, Samples } from "./load/loops.ts";
+import { ownCpuSeconds, usageOf } from "./load/usage.ts";
+import { WrongResponse, type Closable, type Subject, type Workload } from "./load/workload.ts";
 
 export interface Duration {
   readonly seconds: number;

@@ -2,7 +2,7 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { workflowLoads } from "./workflows/workloads.js";
+import { workflowLoads } from "./workflows/workloads.ts";
 
 export const usage = `usage: npm run bench -- [what] [how]
 

@@ -1,17 +1,17 @@
 /** The measured cluster: its nodes are child processes with the default settings. */
 import { mkdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { addMember, openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.js";
-import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.js";
-import { freeRun } from "../../src/cli/local/free-ports.js";
-import { addToCluster, removeFromCluster } from "../../src/cli/local/membership.js";
-import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
-import { Connection } from "./load/connection.js";
-import { heapFlags, heapVariables, liveHeapMiB } from "./load/heap.js";
-import { longestStepMs, watchFlags, watchVariables } from "./load/long-steps.js";
-import { sum } from "./load/statistics.js";
-import { assertOnDisk, diskBytes, metric } from "./load/usage.js";
-import type { Subject } from "./load/workload.js";
+import { addMember, openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.ts";
+import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.ts";
+import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { addToCluster, removeFromCluster } from "../../src/cli/local/membership.ts";
+import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
+import { Connection } from "./load/connection.ts";
+import { heapFlags, heapVariables, liveHeapMiB } from "./load/heap.ts";
+import { longestStepMs, watchFlags, watchVariables } from "./load/long-steps.ts";
+import { sum } from "./load/statistics.ts";
+import { assertOnDisk, diskBytes, metric } from "./load/usage.ts";
+import type { Subject } from "./load/workload.ts";
 
 const nodesDefault = 3;
 const readyMs = 60_000;

@@ -1,6 +1,6 @@
 /** The targets, and by how much the figures miss them. */
-import { type Figure, type Values } from "./figures.js";
-import { figureName, nodesText, workflowLoads } from "./workflows/workloads.js";
+import { type Figure, type Values } from "./figures.ts";
+import { figureName, nodesText, workflowLoads } from "./workflows/workloads.ts";
 
 interface Bound {
   /** Name of the value in the figure. */

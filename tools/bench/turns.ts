@@ -2,8 +2,8 @@
  * Measures two subjects alternately in short rounds, so that other load on the machine affects both. The result is the
  * ratio of their medians.
  */
-import { peerName, type Values } from "./figures.js";
-import { median, sum } from "./load/statistics.js";
+import { peerName, type Values } from "./figures.ts";
+import { median, sum } from "./load/statistics.ts";
 
 export interface Pair<Measured = Values> {
   readonly ours: () => Promise<Measured>;

@@ -1,5 +1,5 @@
 /** The actions of an armed failpoint. A parent process sends them to its running node (node.ts). */
-import type { Site } from "../../cluster/failpoint.js";
+import type { Site } from "../../cluster/failpoint.ts";
 
 export type Action =
   /** Ends the process with SIGKILL. */

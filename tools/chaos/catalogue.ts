@@ -1,24 +1,24 @@
 /** All faults and all workloads by name. */
-import type { Target } from "./client.js";
-import type { Fault } from "./fault.js";
-import { badLinkFaults } from "./faults/bad-links.js";
-import { clockFaults } from "./faults/clocks.js";
-import { diskFaults } from "./faults/disks.js";
-import { failpointFaults } from "./faults/failpoints.js";
-import { linkFaults } from "./faults/links.js";
-import { memberFaults, wipe } from "./faults/members.js";
-import { processFaults } from "./faults/processes.js";
-import type { Workload } from "./workload.js";
-import { bank } from "./workloads/bank.js";
-import { callbacks } from "./workloads/callbacks.js";
-import { creates } from "./workloads/creates.js";
-import { leases } from "./workloads/leases.js";
-import { lists } from "./workloads/lists.js";
-import { queue } from "./workloads/queue.js";
-import { race } from "./workloads/race.js";
-import { register } from "./workloads/register.js";
-import { rendezvous } from "./workloads/rendezvous.js";
-import { timers } from "./workloads/timers.js";
+import type { Target } from "./client.ts";
+import type { Fault } from "./fault.ts";
+import { badLinkFaults } from "./faults/bad-links.ts";
+import { clockFaults } from "./faults/clocks.ts";
+import { diskFaults } from "./faults/disks.ts";
+import { failpointFaults } from "./faults/failpoints.ts";
+import { linkFaults } from "./faults/links.ts";
+import { memberFaults, wipe } from "./faults/members.ts";
+import { processFaults } from "./faults/processes.ts";
+import type { Workload } from "./workload.ts";
+import { bank } from "./workloads/bank.ts";
+import { callbacks } from "./workloads/callbacks.ts";
+import { creates } from "./workloads/creates.ts";
+import { leases } from "./workloads/leases.ts";
+import { lists } from "./workloads/lists.ts";
+import { queue } from "./workloads/queue.ts";
+import { race } from "./workloads/race.ts";
+import { register } from "./workloads/register.ts";
+import { rendezvous } from "./workloads/rendezvous.ts";
+import { timers } from "./workloads/timers.ts";
 
 export const faults: readonly Fault[] = [
   ...processFaults,

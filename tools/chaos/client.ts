@@ -7,9 +7,9 @@
  */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { Cutoff } from "../../sdk/client/http/cutoff.js";
-import { Link } from "../../sdk/client/http/link.js";
-import type { End, History } from "./checks/history.js";
+import { Cutoff } from "../../sdk/client/http/cutoff.ts";
+import { Link } from "../../sdk/client/http/link.ts";
+import type { End, History } from "./checks/history.ts";
 
 export interface Reply {
   readonly status: number;

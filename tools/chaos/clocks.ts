@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { projectDir } from "../../src/cli/local/project.js";
+import { projectDir } from "../../src/cli/local/project.ts";
 
 export interface Clocks {
   /** Environment variables that load the library into a node. */

@@ -6,14 +6,14 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import type { NodeOut } from "../../protocol/http/responses.js";
-import type { ClusterFile, ClusterMember } from "../../src/cli/local/cluster-file.js";
-import { isReady, readCluster } from "../../src/cli/local/cluster-status.js";
-import { apiOf, logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
-import { builtFile } from "../../src/cli/local/project.js";
-import type { Armed } from "./arming.js";
-import type { Network, NodeAddresses } from "./network/network.js";
-import { foundDamage, type OwnEnd } from "./own-end.js";
+import type { NodeOut } from "../../protocol/http/responses.ts";
+import type { ClusterFile, ClusterMember } from "../../src/cli/local/cluster-file.ts";
+import { isReady, readCluster } from "../../src/cli/local/cluster-status.ts";
+import { apiOf, logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
+import { builtFile } from "../../src/cli/local/project.ts";
+import type { Armed } from "./arming.ts";
+import type { Network, NodeAddresses } from "./network/network.ts";
+import { foundDamage, type OwnEnd } from "./own-end.ts";
 
 export interface ChaosClusterOptions {
   readonly dir: string;

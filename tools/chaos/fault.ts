@@ -2,11 +2,11 @@
  * A fault is done to a cluster, held for a while, and undone. Undoing starts the nodes that are down, but does not wait
  * for them, because another fault may still prevent their start.
  */
-import type { ChaosCluster } from "./cluster.js";
-import type { Clocks } from "./clocks.js";
-import type { Undo } from "./undo.js";
-import { ProxyNetwork } from "./network/proxy-network.js";
-import type { Random } from "../random.js";
+import type { ChaosCluster } from "./cluster.ts";
+import type { Clocks } from "./clocks.ts";
+import type { Undo } from "./undo.ts";
+import { ProxyNetwork } from "./network/proxy-network.ts";
+import type { Random } from "../random.ts";
 
 /** Two faults of one group never happen at the same time. */
 export type Group = "process" | "network" | "disk" | "clock" | "failpoint" | "members";

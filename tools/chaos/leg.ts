@@ -4,10 +4,10 @@
  */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Target } from "./client.js";
-import type { ChaosCluster } from "./cluster.js";
-import { converge } from "./checks/convergence.js";
-import type { Fault, Group, Context } from "./fault.js";
+import type { Target } from "./client.ts";
+import type { ChaosCluster } from "./cluster.ts";
+import { converge } from "./checks/convergence.ts";
+import type { Fault, Group, Context } from "./fault.ts";
 import {
   countKinds,
   countFound,
@@ -16,15 +16,15 @@ import {
   type Episode,
   type Found,
   type LegReport,
-} from "./checks/figures.js";
-import { History, type End } from "./checks/history.js";
-import { Observer, type Span } from "./observer.js";
-import { checkOrder } from "./checks/order.js";
-import { hadReason } from "./own-end.js";
-import type { Random } from "../random.js";
-import { undoAll, type Undo } from "./undo.js";
-import type { Violation, Workload } from "./workload.js";
-import { ProxyNetwork } from "./network/proxy-network.js";
+} from "./checks/figures.ts";
+import { History, type End } from "./checks/history.ts";
+import { Observer, type Span } from "./observer.ts";
+import { checkOrder } from "./checks/order.ts";
+import { hadReason } from "./own-end.ts";
+import type { Random } from "../random.ts";
+import { undoAll, type Undo } from "./undo.ts";
+import type { Violation, Workload } from "./workload.ts";
+import { ProxyNetwork } from "./network/proxy-network.ts";
 
 export interface LegOptions {
   readonly cluster: ChaosCluster;

@@ -5,12 +5,12 @@
  */
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { faults, workloads } from "./catalogue.js";
-import { table } from "./checks/figures.js";
-import { tries } from "./client.js";
-import { isInside, runInside } from "./network/namespaces.js";
-import { isClean, runChaos, type NetworkKind } from "./run.js";
-import { numberFlag, parseFlags } from "../../scripts/flags.js";
+import { faults, workloads } from "./catalogue.ts";
+import { table } from "./checks/figures.ts";
+import { tries } from "./client.ts";
+import { isInside, runInside } from "./network/namespaces.ts";
+import { isClean, runChaos, type NetworkKind } from "./run.ts";
+import { numberFlag, parseFlags } from "../../scripts/flags.ts";
 
 const usage = `usage: npm run chaos -- [--minutes M] [--seed S] [--nodes N] [--network proxies|namespaces|both]
                         [--faults a,b] [--workloads a,b] [--in-order] [--json FILE]

@@ -1,9 +1,9 @@
 /** Records when writes were acknowledged during the faults, and which node was leader. */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { ChaosClient, type Target } from "./client.js";
-import type { ChaosCluster } from "./cluster.js";
-import { loops, statePath } from "./workload.js";
+import { ChaosClient, type Target } from "./client.ts";
+import type { ChaosCluster } from "./cluster.ts";
+import { loops, statePath } from "./workload.ts";
 
 export interface Span {
   readonly fromMs: number;

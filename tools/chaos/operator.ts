@@ -3,9 +3,9 @@
  */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { apiOf } from "../../src/cli/local/node-process.js";
-import { loopback } from "../../src/cli/local/free-ports.js";
-import type { ChaosCluster } from "./cluster.js";
+import { apiOf } from "../../src/cli/local/node-process.ts";
+import { loopback } from "../../src/cli/local/free-ports.ts";
+import type { ChaosCluster } from "./cluster.ts";
 
 const stepMs = 100;
 const requestMs = 15_000;

@@ -3,15 +3,15 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { cpus, loadavg, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
-import { chooseFaults, chooseWorkloads } from "./catalogue.js";
-import { openClocks } from "./clocks.js";
-import { ChaosCluster } from "./cluster.js";
-import type { Report, LegReport } from "./checks/figures.js";
-import { runLeg } from "./leg.js";
-import type { Network } from "./network/network.js";
-import { NamespaceNetwork, whyNoNamespaces } from "./network/namespace-network.js";
-import { ProxyNetwork } from "./network/proxy-network.js";
-import { Random } from "../random.js";
+import { chooseFaults, chooseWorkloads } from "./catalogue.ts";
+import { openClocks } from "./clocks.ts";
+import { ChaosCluster } from "./cluster.ts";
+import type { Report, LegReport } from "./checks/figures.ts";
+import { runLeg } from "./leg.ts";
+import type { Network } from "./network/network.ts";
+import { NamespaceNetwork, whyNoNamespaces } from "./network/namespace-network.ts";
+import { ProxyNetwork } from "./network/proxy-network.ts";
+import { Random } from "../random.ts";
 
 export type NetworkKind = Network["kind"];
 

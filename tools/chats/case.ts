@@ -1,7 +1,7 @@
 /**
  * A case as data, and how a seed draws it. The model draws its answers while the case plays: see model.ts.
  */
-import { Random } from "../random.js";
+import { Random } from "../random.ts";
 
 export interface Case {
   readonly seed: number;

@@ -1,7 +1,7 @@
 /**
  * What has happened in a case: the events that the rules judge, and the story that a report prints.
  */
-import type { Verb } from "./case.js";
+import type { Verb } from "./case.ts";
 
 export type Fact =
   /** Each call of the model has an order of its own as its input. */

@@ -2,8 +2,8 @@
  * Writes a page and a request of the model in one form, so that they can be compared: a line for each text and each call.
  */
 import { isToolUIPart, type UIMessage } from "ai";
-import type { Prompt } from "./model.js";
-import type { Input } from "./tools.js";
+import type { Prompt } from "./model.ts";
+import type { Input } from "./tools.ts";
 
 export interface Line {
   /** The name of the line, such as `m1`, `t2` or `order 3`. */

@@ -3,11 +3,11 @@
  *
  * Exit code 1 if a rule was broken. See tools/chats/README.md.
  */
-import { drawCase } from "./case.js";
-import { play } from "./play.js";
-import { reportOf, shrink } from "./report.js";
-import { judge, ruleNames } from "./rules.js";
-import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.js";
+import { drawCase } from "./case.ts";
+import { play } from "./play.ts";
+import { reportOf, shrink } from "./report.ts";
+import { judge, ruleNames } from "./rules.ts";
+import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.ts";
 
 /** A long run prints its count after so many seeds. */
 const seedsPerCount = 25;

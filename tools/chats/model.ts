@@ -4,11 +4,11 @@
  */
 import { APICallError, type LanguageModel } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
-import { Random, streamSeed } from "../random.js";
-import { unreadable, type Case } from "./case.js";
-import type { Gates } from "./gates.js";
-import type { History } from "./history.js";
-import { manners, type Input } from "./tools.js";
+import { Random, streamSeed } from "../random.ts";
+import { unreadable, type Case } from "./case.ts";
+import type { Gates } from "./gates.ts";
+import type { History } from "./history.ts";
+import { manners, type Input } from "./tools.ts";
 
 type Request = Parameters<MockLanguageModelV4["doStream"]>[0];
 type Streamed = Awaited<ReturnType<MockLanguageModelV4["doStream"]>>;

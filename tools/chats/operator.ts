@@ -1,12 +1,12 @@
 /**
  * The operator, who knows nothing of chats and repairs their turns like any other runs.
  */
-import { questionStep } from "../../protocol/names.js";
-import type { RecordOut, RetryOut } from "../../protocol/http/runs.js";
-import { isSlctError } from "../../sdk/values/errors.js";
-import type { Action, Verb } from "./case.js";
-import { turnPrefix, type Stage } from "./stage.js";
-import type { Input } from "./tools.js";
+import { questionStep } from "../../protocol/names.ts";
+import type { RecordOut, RetryOut } from "../../protocol/http/runs.ts";
+import { isSlctError } from "../../sdk/values/errors.ts";
+import type { Action, Verb } from "./case.ts";
+import { turnPrefix, type Stage } from "./stage.ts";
+import type { Input } from "./tools.ts";
 
 const refusals: readonly string[] = ["bad_request", "not_failed", "busy", "ended", "version_mismatch"];
 

@@ -1,15 +1,15 @@
 /**
  * Plays a case on a test cluster. At its end all slow calls finish, and the user loads the chat and writes a last message.
  */
-import type { RecordOut, RunSummaryOut } from "../../protocol/http/runs.js";
-import { nextTurn } from "../../src/testing/virtual-time.js";
-import type { Action, Case } from "./case.js";
-import type { History } from "./history.js";
-import { farewell, type Prompt } from "./model.js";
-import { operate } from "./operator.js";
-import { Stage, turnPrefix } from "./stage.js";
-import { Tab, type Page } from "./tab.js";
-import { ChatWorker } from "./worker.js";
+import type { RecordOut, RunSummaryOut } from "../../protocol/http/runs.ts";
+import { nextTurn } from "../../src/testing/virtual-time.ts";
+import type { Action, Case } from "./case.ts";
+import type { History } from "./history.ts";
+import { farewell, type Prompt } from "./model.ts";
+import { operate } from "./operator.ts";
+import { Stage, turnPrefix } from "./stage.ts";
+import { Tab, type Page } from "./tab.ts";
+import { ChatWorker } from "./worker.ts";
 
 export interface Turn extends RunSummaryOut {
   readonly records: readonly RecordOut[];

@@ -1,9 +1,9 @@
 /**
  * Explains a case: its story, its violations, and the command that plays it again.
  */
-import type { Case } from "./case.js";
-import { play, type Outcome } from "./play.js";
-import { judge, type RuleName } from "./rules.js";
+import type { Case } from "./case.ts";
+import { play, type Outcome } from "./play.ts";
+import { judge, type RuleName } from "./rules.ts";
 
 export function commandOf({ seed }: Case, rule?: RuleName): string {
   return `npm run chats -- --seed ${seed}${rule === undefined ? "" : ` --rule ${rule}`}`;

@@ -2,14 +2,14 @@
  * The rules. Each gives a sentence for each violation in the outcome of a case.
  */
 import { isToolUIPart, type UIMessage } from "ai";
-import { isEnd } from "../../runs/views/summary.js";
-import { answerId } from "../../sdk/ai/chat/posts.js";
-import type { Event, History } from "./history.js";
-import { callName, linesOfPage, linesOfPart, linesOfPrompt, textOf } from "./lines.js";
-import type { Outcome } from "./play.js";
-import { turnPrefix } from "./stage.js";
-import type { Page } from "./tab.js";
-import { secret, toolApproval } from "./tools.js";
+import { isEnd } from "../../runs/views/summary.ts";
+import { answerId } from "../../sdk/ai/chat/posts.ts";
+import type { Event, History } from "./history.ts";
+import { callName, linesOfPage, linesOfPart, linesOfPrompt, textOf } from "./lines.ts";
+import type { Outcome } from "./play.ts";
+import { turnPrefix } from "./stage.ts";
+import type { Page } from "./tab.ts";
+import { secret, toolApproval } from "./tools.ts";
 
 const rules = {
   "no-approval": withoutApproval,

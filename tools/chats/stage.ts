@@ -1,12 +1,12 @@
 /**
  * What the people of a story share: the cluster, the web server, the model and the history.
  */
-import { chatHandler } from "../../sdk/ai.js";
-import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
-import type { Case } from "./case.js";
-import { Gates } from "./gates.js";
-import { History } from "./history.js";
-import { Model } from "./model.js";
+import { chatHandler } from "../../sdk/ai.ts";
+import { createTestCluster, type TestCluster } from "../../src/testing/testing.ts";
+import type { Case } from "./case.ts";
+import { Gates } from "./gates.ts";
+import { History } from "./history.ts";
+import { Model } from "./model.ts";
 
 export const chatKey = "ada";
 /** The number of a turn follows. */

@@ -3,11 +3,11 @@
  */
 import { AbstractChat, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
 import type { ChatState, ChatStatus, UIMessage } from "ai";
-import { DurableChatTransport } from "../../sdk/ai/chat.js";
-import type { Post } from "../../sdk/ai/chat/posts.js";
-import type { Action } from "./case.js";
-import { chatKey, type Stage } from "./stage.js";
-import type { Input } from "./tools.js";
+import { DurableChatTransport } from "../../sdk/ai/chat.ts";
+import type { Post } from "../../sdk/ai/chat/posts.ts";
+import type { Action } from "./case.ts";
+import { chatKey, type Stage } from "./stage.ts";
+import type { Input } from "./tools.ts";
 
 /** What a tab shows at one moment. */
 export interface Page {

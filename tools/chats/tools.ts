@@ -2,9 +2,9 @@
  * The tools of the agent. `refund` needs an approval, and `look` needs none. The input says how a call behaves.
  */
 import { jsonSchema, tool, type ToolSet } from "ai";
-import { stepOf } from "../../sdk/ai.js";
-import type { Gates } from "./gates.js";
-import type { History } from "./history.js";
+import { stepOf } from "../../sdk/ai.ts";
+import type { Gates } from "./gates.ts";
+import type { History } from "./history.ts";
 
 /** At a cancellation, a slow call throws, a finishing one returns its receipt, and a deaf one continues. */
 export const manners = ["quick", "failing", "slow", "finishing", "deaf", "reporting"] as const;

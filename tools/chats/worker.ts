@@ -2,10 +2,10 @@
  * The worker of the chat. The workers of the test cluster hold time while a step executes, and this one lets it pass.
  */
 import type { UIMessage } from "ai";
-import { runAgent } from "../../sdk/ai.js";
-import { worker, workflow } from "../../sdk/sdk.js";
-import type { Stage } from "./stage.js";
-import { toolApproval, toolsOf } from "./tools.js";
+import { runAgent } from "../../sdk/ai.ts";
+import { worker, workflow } from "../../sdk/sdk.ts";
+import type { Stage } from "./stage.ts";
+import { toolApproval, toolsOf } from "./tools.ts";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 /** A run that has got an event needs fewer turns of the event loop than these to send its next request. */

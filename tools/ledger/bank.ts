@@ -1,7 +1,7 @@
 /**
  * The outside world: a bank that recognizes idempotency keys, as a payment provider does. It knows nothing of slct.
  */
-import type { EventOf, History, Order, WorkerInfo } from "./history.js";
+import type { EventOf, History, Order, WorkerInfo } from "./history.ts";
 
 export class Bank {
   readonly #history: History;

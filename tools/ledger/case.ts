@@ -3,7 +3,7 @@
  *
  * Each statement, action and optional field makes sense without the others, so a case can be shrunk by dropping them.
  */
-import type { Duration } from "../../sdk/client.js";
+import type { Duration } from "../../sdk/client.ts";
 
 export interface Case {
   /** The seed decides the random choices of the cluster. */

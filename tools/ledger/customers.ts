@@ -1,11 +1,11 @@
 /**
  * What the users of the program do: they start runs, and send them signals, requests and approvals.
  */
-import { runPath } from "../../protocol/http/paths.js";
-import { deskOf } from "./program/application.js";
-import { isWorkflowName, uses, type Deed, type Overlap } from "./case.js";
-import { isOpen, lastOfEach, type Run } from "./history.js";
-import { nth, type Stage, type Venue } from "./stage.js";
+import { runPath } from "../../protocol/http/paths.ts";
+import { deskOf } from "./program/application.ts";
+import { isWorkflowName, uses, type Deed, type Overlap } from "./case.ts";
+import { isOpen, lastOfEach, type Run } from "./history.ts";
+import { nth, type Stage, type Venue } from "./stage.ts";
 
 /** The key and the tenant of each run that a story can start. */
 const orders = [

@@ -1,10 +1,10 @@
 /**
  * The questions about a history that several rules ask.
  */
-import type { AgainOut, DroppedOut } from "../../protocol/http/runs.js";
-import type { Program } from "./case.js";
-import type { Event, EventOf, History, Moment, Output, Run } from "./history.js";
-import { familyOf, isInside, isWithin, runOf } from "./program/paths.js";
+import type { AgainOut, DroppedOut } from "../../protocol/http/runs.ts";
+import type { Program } from "./case.ts";
+import type { Event, EventOf, History, Moment, Output, Run } from "./history.ts";
+import { familyOf, isInside, isWithin, runOf } from "./program/paths.ts";
 
 /** A rule gives a sentence for each violation. */
 export type Rule = (facts: Facts) => Iterable<string>;

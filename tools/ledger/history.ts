@@ -1,9 +1,9 @@
 /**
  * All that was seen outside of slct while a case was played, in its order. The rules judge only this.
  */
-import type { ChangeOut } from "../../protocol/http/inspection.js";
-import type { RetryOut, RunSummaryOut } from "../../sdk/client.js";
-import type { ChannelName, Flaw, Overlap, ReleaseName, Side, Verb, Way } from "./case.js";
+import type { ChangeOut } from "../../protocol/http/inspection.ts";
+import type { RetryOut, RunSummaryOut } from "../../sdk/client.ts";
+import type { ChannelName, Flaw, Overlap, ReleaseName, Side, Verb, Way } from "./case.ts";
 
 export interface WorkerInfo {
   readonly name: string;

@@ -1,20 +1,20 @@
 /**
  * Judges a history by all rules.
  */
-import type { Program } from "./case.js";
-import { Facts } from "./facts.js";
-import type { History } from "./history.js";
-import { channelRules } from "./rules/channels.js";
-import { chargeRules } from "./rules/charges.js";
-import { dryRunRules } from "./rules/dry-runs.js";
-import { endRules } from "./rules/ends.js";
-import { inputRules } from "./rules/inputs.js";
-import { limitRules } from "./rules/limits.js";
-import { queueRules } from "./rules/queues.js";
-import { refundRules } from "./rules/refunds.js";
-import { requestRules } from "./rules/requests.js";
-import { timeRules } from "./rules/time.js";
-import { varRules } from "./rules/vars.js";
+import type { Program } from "./case.ts";
+import { Facts } from "./facts.ts";
+import type { History } from "./history.ts";
+import { channelRules } from "./rules/channels.ts";
+import { chargeRules } from "./rules/charges.ts";
+import { dryRunRules } from "./rules/dry-runs.ts";
+import { endRules } from "./rules/ends.ts";
+import { inputRules } from "./rules/inputs.ts";
+import { limitRules } from "./rules/limits.ts";
+import { queueRules } from "./rules/queues.ts";
+import { refundRules } from "./rules/refunds.ts";
+import { requestRules } from "./rules/requests.ts";
+import { timeRules } from "./rules/time.ts";
+import { varRules } from "./rules/vars.ts";
 
 const rules = {
   ...chargeRules,

@@ -1,13 +1,13 @@
 /**
  * What the command and the tests do with a case: play and judge it, and explain a violation by a small case.
  */
-import type { Case } from "./case.js";
-import type { Releases } from "./fleet.js";
-import type { History } from "./history.js";
-import { judge, type RuleName, type Verdict } from "./judge.js";
-import { play } from "./play.js";
-import { reportOf } from "./report.js";
-import { shrink } from "./shrink.js";
+import type { Case } from "./case.ts";
+import type { Releases } from "./fleet.ts";
+import type { History } from "./history.ts";
+import { judge, type RuleName, type Verdict } from "./judge.ts";
+import { play } from "./play.ts";
+import { reportOf } from "./report.ts";
+import { shrink } from "./shrink.ts";
 
 export interface Trial {
   readonly history: History;

@@ -5,21 +5,21 @@
  */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { createClient } from "../../sdk/client.js";
-import * as schedules from "../../sdk/schedules.js";
-import * as sdk from "../../sdk/sdk.js";
-import { projectDir } from "../../src/cli/local/project.js";
-import type { Sdk } from "./program/types.js";
-import type { Case } from "./case.js";
-import { drawCase, drawUpgradeCase } from "./draw/draw.js";
-import { drawChannelCase } from "./draw/channels.js";
-import { ruleNames } from "./judge.js";
-import { explain, trialOf } from "./ledger.js";
-import { drawPythonCase } from "./python/draw.js";
-import { Interpreter } from "./python/interpreter.js";
-import { reportOf } from "./report.js";
-import { Summary } from "./summary.js";
-import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.js";
+import { createClient } from "../../sdk/client.ts";
+import * as schedules from "../../sdk/schedules.ts";
+import * as sdk from "../../sdk/sdk.ts";
+import { projectDir } from "../../src/cli/local/project.ts";
+import type { Sdk } from "./program/types.ts";
+import type { Case } from "./case.ts";
+import { drawCase, drawUpgradeCase } from "./draw/draw.ts";
+import { drawChannelCase } from "./draw/channels.ts";
+import { ruleNames } from "./judge.ts";
+import { explain, trialOf } from "./ledger.ts";
+import { drawPythonCase } from "./python/draw.ts";
+import { Interpreter } from "./python/interpreter.ts";
+import { reportOf } from "./report.ts";
+import { Summary } from "./summary.ts";
+import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.ts";
 
 const usage = `usage: npm run ledger -- [flags]
 

@@ -1,10 +1,10 @@
 /**
  * The channels of a case from outside: the clients that use them, and what the API shows of their lines and values.
  */
-import { buffers, channelNames, type ChannelName, type Deed, type Side } from "./case.js";
-import type { Change, Holding, Run, Waiter } from "./history.js";
-import { valueOf } from "./program/paths.js";
-import type { Stage } from "./stage.js";
+import { buffers, channelNames, type ChannelName, type Deed, type Side } from "./case.ts";
+import type { Change, Holding, Run, Waiter } from "./history.ts";
+import { valueOf } from "./program/paths.ts";
+import type { Stage } from "./stage.ts";
 
 /** With these errors, a client learns that its send or its receive has had no effect. */
 const refusalCodes = ["not_ready", "closed"];

@@ -1,9 +1,9 @@
 /**
  * Adds to a history what the API shows of the runs of a program.
  */
-import type { Client, RunSummaryOut } from "../../sdk/client.js";
-import { isWorkflowName } from "./case.js";
-import type { History, Output, Run } from "./history.js";
+import type { Client, RunSummaryOut } from "../../sdk/client.ts";
+import { isWorkflowName } from "./case.ts";
+import type { History, Output, Run } from "./history.ts";
 
 export class Observer {
   readonly #history: History;

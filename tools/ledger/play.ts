@@ -1,15 +1,15 @@
 /**
  * Plays a case on a test cluster, and returns what the outside world has seen.
  */
-import { uses, type Action, type Case } from "./case.js";
-import { approve, ask, schedule, start, startDesk, tell } from "./customers.js";
-import type { Releases } from "./fleet.js";
-import { isOpen, isSameRun, owes, type History, type Run } from "./history.js";
-import { Market } from "./market.js";
-import { isStopped, recover, repair, setStop, togglePause } from "./operator.js";
-import { Stage } from "./stage.js";
-import { takenLimit } from "./program/statements.js";
-import { rewindWindow, send } from "./window-actions.js";
+import { uses, type Action, type Case } from "./case.ts";
+import { approve, ask, schedule, start, startDesk, tell } from "./customers.ts";
+import type { Releases } from "./fleet.ts";
+import { isOpen, isSameRun, owes, type History, type Run } from "./history.ts";
+import { Market } from "./market.ts";
+import { isStopped, recover, repair, setStop, togglePause } from "./operator.ts";
+import { Stage } from "./stage.ts";
+import { takenLimit } from "./program/statements.ts";
+import { rewindWindow, send } from "./window-actions.ts";
 
 /** After all is fixed, the operator repairs each run at most so many times. */
 const recoveriesMax = 5;

@@ -1,9 +1,9 @@
 /**
  * Prints a case for a reader: its program, what happened, the violations, and the command that plays it again.
  */
-import { channelNames, numbersOf, workflowNames, type Block, type Case, type Program, type Statement } from "./case.js";
-import type { Event, EventOf, History, Run } from "./history.js";
-import type { Verdict } from "./judge.js";
+import { channelNames, numbersOf, workflowNames, type Block, type Case, type Program, type Statement } from "./case.ts";
+import type { Event, EventOf, History, Run } from "./history.ts";
+import type { Verdict } from "./judge.ts";
 
 export function reportOf(played: Case, history: History, verdict: Verdict): string {
   return `${accountOf(played, history, verdict)}\n\nnpm run ledger -- --case '${JSON.stringify(played)}'`;

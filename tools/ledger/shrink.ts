@@ -1,7 +1,7 @@
 /**
  * Makes a case smaller while it still breaks a rule. It can end at a simpler fault that breaks the same rule.
  */
-import type { Case } from "./case.js";
+import type { Case } from "./case.ts";
 
 type Tree = Readonly<Record<string, unknown>>;
 

@@ -1,18 +1,18 @@
 /**
  * What the people of a story share: the cluster, its workers, the bank, and a client with which they look at the runs.
  */
-import type { Client } from "../../sdk/client.js";
-import type { Workflow } from "../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
-import { codecOf, workflowsOf } from "./program/application.js";
-import type { Build, Sdk } from "./program/types.js";
-import { Bank } from "./bank.js";
-import type { Case } from "./case.js";
-import { Fleet, type Releases } from "./fleet.js";
-import { History, type Output, type Run } from "./history.js";
-import { Observer, withPaths } from "./observer.js";
-import type { Input, Outside } from "./program/statements.js";
-import { loseResponse } from "./worker.js";
+import type { Client } from "../../sdk/client.ts";
+import type { Workflow } from "../../sdk/sdk.ts";
+import { createTestCluster, type TestCluster } from "../../src/testing/testing.ts";
+import { codecOf, workflowsOf } from "./program/application.ts";
+import type { Build, Sdk } from "./program/types.ts";
+import { Bank } from "./bank.ts";
+import type { Case } from "./case.ts";
+import { Fleet, type Releases } from "./fleet.ts";
+import { History, type Output, type Run } from "./history.ts";
+import { Observer, withPaths } from "./observer.ts";
+import type { Input, Outside } from "./program/statements.ts";
+import { loseResponse } from "./worker.ts";
 
 export type Outcome<T> =
   { readonly value: T; readonly error?: never } | { readonly value?: never; readonly error: Error };

@@ -1,9 +1,9 @@
 /**
  * Counts for many seeds which rules they break, and how often each verb was refused.
  */
-import { offersSetAside, type History } from "./history.js";
-import { verbs } from "./case.js";
-import { ruleNames, type RuleName, type Verdict } from "./judge.js";
+import { offersSetAside, type History } from "./history.ts";
+import { verbs } from "./case.ts";
+import { ruleNames, type RuleName, type Verdict } from "./judge.ts";
 
 const shownSeedsMax = 8;
 

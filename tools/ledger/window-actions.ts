@@ -1,11 +1,11 @@
 /**
  * What people do to the window of a program: they send it events, and try to send its run back.
  */
-import { runPath } from "../../protocol/http/paths.js";
-import { depthMax } from "../../sdk/values/stored/walk.js";
-import type { Deed } from "./case.js";
-import { nth, type Stage } from "./stage.js";
-import { editsOf } from "./program/windows.js";
+import { runPath } from "../../protocol/http/paths.ts";
+import { depthMax } from "../../sdk/values/stored/walk.ts";
+import type { Deed } from "./case.ts";
+import { nth, type Stage } from "./stage.ts";
+import { editsOf } from "./program/windows.ts";
 
 const key = "a";
 const id = `edits/${key}`;

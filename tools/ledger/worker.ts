@@ -2,18 +2,18 @@
  * One worker of any release, with its connections to the cluster and the bank. After its death it reaches neither, although its
  * code may continue in this process.
  */
-import type { Client, Clock } from "../../sdk/client.js";
-import type { StepContext } from "../../sdk/sdk.js";
-import type { TestCluster } from "../../src/testing/testing.js";
-import { Random, streamSeed } from "../random.js";
-import { codecOf, type Definitions } from "./program/application.js";
-import type { Sdk } from "./program/types.js";
-import type { Bank } from "./bank.js";
-import type { Case } from "./case.js";
-import type { History, Order, WorkerInfo } from "./history.js";
-import type { Interpreter } from "./python/interpreter.js";
-import { PythonSession } from "./python/session.js";
-import type { Outside } from "./program/statements.js";
+import type { Client, Clock } from "../../sdk/client.ts";
+import type { StepContext } from "../../sdk/sdk.ts";
+import type { TestCluster } from "../../src/testing/testing.ts";
+import { Random, streamSeed } from "../random.ts";
+import { codecOf, type Definitions } from "./program/application.ts";
+import type { Sdk } from "./program/types.ts";
+import type { Bank } from "./bank.ts";
+import type { Case } from "./case.ts";
+import type { History, Order, WorkerInfo } from "./history.ts";
+import type { Interpreter } from "./python/interpreter.ts";
+import { PythonSession } from "./python/session.ts";
+import type { Outside } from "./program/statements.ts";
 
 export type Fault = "dies before" | "dies after" | "loses the response to";
 

@@ -1,6 +1,6 @@
 /** What one unit of each workload may cost. A commit that raises a budget says why. Lower one when a change allows it. */
-import type { Counts } from "./counts.js";
-import type { WorkloadName } from "./workloads.js";
+import type { Counts } from "./counts.ts";
+import type { WorkloadName } from "./workloads.ts";
 
 // prettier-ignore
 export const budgets: Readonly<Record<WorkloadName, Counts>> = {

@@ -1,6 +1,6 @@
 /** The arithmetic of the meter: from the counts of a span to those of one unit of work, and their verdict. */
-import { sum } from "../bench/load/statistics.js";
-import type { Reading } from "./probe.js";
+import { sum } from "../bench/load/statistics.ts";
+import type { Reading } from "./probe.ts";
 
 /** What a node and a worker have done in a span of time. */
 export interface Span {

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { budgets } from "./budgets.js";
-import { columns, excesses, perUnit, shown, type Column, type Counts } from "./counts.js";
-import type { Reading } from "./probe.js";
-import { Rig } from "./rig.js";
-import { play, workloads, type WorkloadName } from "./workloads.js";
+import { budgets } from "./budgets.ts";
+import { columns, excesses, perUnit, shown, type Column, type Counts } from "./counts.ts";
+import type { Reading } from "./probe.ts";
+import { Rig } from "./rig.ts";
+import { play, workloads, type WorkloadName } from "./workloads.ts";
 
 const allNames = Object.keys(workloads) as WorkloadName[];
 

@@ -1,15 +1,15 @@
 /** A real node and a real worker, each with a probe, and the counts of what they do in a span of time. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { periodMs } from "../../cluster/health/consistency.js";
-import { createClient } from "../../sdk/client.js";
-import { metric } from "../bench/load/usage.js";
-import { SlctCluster } from "../bench/slct.js";
-import { requestsIn } from "../bench/workflows/slct-engine.js";
-import { startWorker, type WorkerProcess } from "../bench/workflows/worker-process.js";
-import type { Span } from "./counts.js";
-import { probeFlags, probeVariables, readProbe, type Detail, type Reading } from "./probe.js";
-import type { Target } from "./workloads.js";
+import { periodMs } from "../../cluster/health/consistency.ts";
+import { createClient } from "../../sdk/client.ts";
+import { metric } from "../bench/load/usage.ts";
+import { SlctCluster } from "../bench/slct.ts";
+import { requestsIn } from "../bench/workflows/slct-engine.ts";
+import { startWorker, type WorkerProcess } from "../bench/workflows/worker-process.ts";
+import type { Span } from "./counts.ts";
+import { probeFlags, probeVariables, readProbe, type Detail, type Reading } from "./probe.ts";
+import type { Target } from "./workloads.ts";
 
 /** A node flushes its changed records once in a period, and that belongs to the work. */
 const flushMs = periodMs + 500;

@@ -1,8 +1,8 @@
 /** The workloads of the meter. Each is a fixed amount of work, whose results it checks. */
 import { deepStrictEqual } from "node:assert";
-import type { Client } from "../../sdk/client.js";
-import type { DefinitionRef } from "../../sdk/values/reference.js";
-import { cart, order, parent, signalled, steps } from "./workflows.js";
+import type { Client } from "../../sdk/client.ts";
+import type { DefinitionRef } from "../../sdk/values/reference.ts";
+import { cart, order, parent, signalled, steps } from "./workflows.ts";
 
 export interface Target {
   readonly client: Client;

@@ -4,9 +4,9 @@
  * Exit code 1 if a promise has no test, or one of its tests failed or was skipped.
  */
 import { readFileSync } from "node:fs";
-import type { Report } from "../chaos/checks/figures.js";
-import { parseFlags } from "../../scripts/flags.js";
-import { runTests } from "./test-run.js";
+import type { Report } from "../chaos/checks/figures.ts";
+import { parseFlags } from "../../scripts/flags.ts";
+import { runTests } from "./test-run.ts";
 
 const usage = `usage: npm run guarantees -- [--add REPORT…]
 

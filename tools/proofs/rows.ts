@@ -3,9 +3,9 @@
  *
  * Exit code 1 if a row has no test, or one of its tests failed or was skipped.
  */
-import { sdkRows } from "../../test/scenarios/catalogue.js";
-import { judge, proofsOf, tableOf } from "../../test/scenarios/verdict.js";
-import { proveRows } from "./test-run.js";
+import { sdkRows } from "../../test/scenarios/catalogue.ts";
+import { judge, proofsOf, tableOf } from "../../test/scenarios/verdict.ts";
+import { proveRows } from "./test-run.ts";
 
 const proof = await proveRows(sdkRows, "rows", "R,P5");
 if (proof !== undefined) {

@@ -4,9 +4,9 @@
  *
  * Exit code 1 if a row is red or missing.
  */
-import { scenarios } from "../../test/scenarios/catalogue.js";
-import { judge, tableOf } from "../../test/scenarios/verdict.js";
-import { proveRows } from "./test-run.js";
+import { scenarios } from "../../test/scenarios/catalogue.ts";
+import { judge, tableOf } from "../../test/scenarios/verdict.ts";
+import { proveRows } from "./test-run.ts";
 
 const proof = await proveRows(scenarios, "scenarios", "A,B5");
 if (proof !== undefined) {

@@ -12,9 +12,9 @@ import {
   type Group,
   type Row,
   type Title,
-} from "../../test/scenarios/catalogue.js";
-import type { Ran } from "../../test/scenarios/verdict.js";
-import { parseFlags } from "../../scripts/flags.js";
+} from "../../test/scenarios/catalogue.ts";
+import type { Ran } from "../../test/scenarios/verdict.ts";
+import { parseFlags } from "../../scripts/flags.ts";
 
 /** The part of vitest's JSON report that is used here. */
 interface Report {

@@ -1,9 +1,9 @@
 /**
  * docs/reference/client.md: `createClient`, the client, the handle of a run, and the other exports of `slct/client`.
  */
-import type { Declarations, Described } from "./declarations.js";
-import { CallLists, code, exportsList, optionsList } from "./markdown.js";
-import { page, sectionsOf, without } from "./markdown.js";
+import type { Declarations, Described } from "./declarations.ts";
+import { CallLists, code, exportsList, optionsList } from "./markdown.ts";
+import { page, sectionsOf, without } from "./markdown.ts";
 
 const module = "sdk/client.ts";
 

@@ -2,12 +2,12 @@
  * Generates docs/reference/commands.md from the help of the command `slct`. test/cli/help.test.ts compares it.
  */
 import { Help, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import { exits } from "../../src/cli/errors.js";
-import { examplesOf } from "../../src/cli/help/examples.js";
-import { generalNotes, notes, sharedNotes } from "../../src/cli/help/notes.js";
-import { buildProgram } from "../../src/cli/program.js";
-import { code } from "./markdown.js";
-import { markdownOf, tableOf, withLinks } from "./plain-text.js";
+import { exits } from "../../src/cli/errors.ts";
+import { examplesOf } from "../../src/cli/help/examples.ts";
+import { generalNotes, notes, sharedNotes } from "../../src/cli/help/notes.ts";
+import { buildProgram } from "../../src/cli/program.ts";
+import { code } from "./markdown.ts";
+import { markdownOf, tableOf, withLinks } from "./plain-text.ts";
 
 export interface Listed {
   /** The words of the command, such as `slct run start`. */

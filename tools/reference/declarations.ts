@@ -3,7 +3,7 @@
  */
 import { join } from "node:path";
 import ts from "typescript";
-import { docstringOf, oneLine, remarksOf } from "./docstrings.js";
+import { docstringOf, oneLine, remarksOf } from "./docstrings.ts";
 
 /** An exported name, or a field or method of an exported type. Each overload that has a docstring is one of these. */
 export interface Described {

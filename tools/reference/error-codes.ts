@@ -2,8 +2,8 @@
  * What each error code of the SDK means. The compiler demands a row for each code that the SDK adds to `SlctErrorCode`. The code of
  * a `Failure` is any string, so test/check/reference.test.ts compares this table with the codes in the sources.
  */
-import type { ErrorCode } from "../../protocol/errors.js";
-import type { SlctErrorCode } from "../../sdk/client.js";
+import type { ErrorCode } from "../../protocol/errors.ts";
+import type { SlctErrorCode } from "../../sdk/client.ts";
 
 export interface CodeRow {
   readonly classes: readonly ("SlctError" | "Failure")[];

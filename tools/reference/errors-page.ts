@@ -1,9 +1,9 @@
 /**
  * docs/reference/errors.md: the two classes of errors, and the tables of their codes.
  */
-import type { Declarations } from "./declarations.js";
-import { codeRows } from "./error-codes.js";
-import { code, membersList, page, table } from "./markdown.js";
+import type { Declarations } from "./declarations.ts";
+import { codeRows } from "./error-codes.ts";
+import { code, membersList, page, table } from "./markdown.ts";
 
 export function errorsPage(declarations: Declarations): string {
   const fields = (type: string) => declarations.members("sdk/client.ts", type).filter(({ name }) => name !== "name");

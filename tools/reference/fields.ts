@@ -2,9 +2,9 @@
  * The fields of a JSON Schema as a Markdown list, for docs/reference/routes.md.
  */
 import { isDeepStrictEqual } from "node:util";
-import { code } from "./markdown.js";
-import { markdownOf } from "./plain-text.js";
-import { shapes, type Schema } from "./shapes.js";
+import { code } from "./markdown.ts";
+import { markdownOf } from "./plain-text.ts";
+import { shapes, type Schema } from "./shapes.ts";
 
 /** Schemas that have a section on the page, by their names. */
 export type Sections = Readonly<Record<string, Schema>>;

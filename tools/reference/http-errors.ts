@@ -1,10 +1,10 @@
 /**
  * Generates docs/api/errors.md from api/error-table.ts. test/api/pages.test.ts compares it.
  */
-import { problems } from "../../api/error-table.js";
-import { errorCodes } from "../../protocol/errors.js";
-import { code } from "./markdown.js";
-import { tableOf } from "./plain-text.js";
+import { problems } from "../../api/error-table.ts";
+import { errorCodes } from "../../protocol/errors.ts";
+import { code } from "./markdown.ts";
+import { tableOf } from "./plain-text.ts";
 
 const introduction = `# HTTP errors
 

@@ -1,7 +1,7 @@
 /**
  * The tables and lists of the reference pages. A name without a docstring is an error here, so that no item is empty.
  */
-import type { Described } from "./declarations.js";
+import type { Described } from "./declarations.ts";
 
 /** @param parts paragraphs, headings and tables */
 export function page(title: string, source: string, ...parts: readonly string[]): string {

@@ -1,25 +1,25 @@
 /**
  * Generates the last section of docs/guarantees.md from the constants. test/api/pages.test.ts compares it.
  */
-import { unreadMax } from "../../select/handover/values.js";
-import { openMax } from "../../protocol/http/connection.js";
-import { defaultHttpOptions } from "../../api/http/http-server.js";
-import { defaultLimits as api } from "../../api/rules.js";
-import { bufferMax } from "../../api/wire/parts.js";
-import { extrasMax } from "../../api/wire/parts.js";
-import { ranges } from "../../api/wire/query.js";
-import { chanBytesMax } from "../../api/wire/values.js";
-import { labelBytesMax, labelsMax } from "../../protocol/labels.js";
-import { valueBytesMax } from "../../protocol/large-values.js";
-import { idBytesMax } from "../../protocol/names.js";
-import { unreadSignalsMax } from "../../runs/format/run.js";
-import { opLengthMax } from "../../sdk/interpreter/scope.js";
-import { selectsMax } from "../../sdk/interpreter/commit/selects.js";
-import { depthMax } from "../../sdk/values/stored/walk.js";
-import { concurrencyMax, itemsMax } from "../../sdk/workflow/operations/map.js";
-import { pollBytesMax } from "../../select/leases/demand.js";
-import { journalMax } from "../../select/states/journal.js";
-import { table } from "./markdown.js";
+import { unreadMax } from "../../select/handover/values.ts";
+import { openMax } from "../../protocol/http/connection.ts";
+import { defaultHttpOptions } from "../../api/http/http-server.ts";
+import { defaultLimits as api } from "../../api/rules.ts";
+import { bufferMax } from "../../api/wire/parts.ts";
+import { extrasMax } from "../../api/wire/parts.ts";
+import { ranges } from "../../api/wire/query.ts";
+import { chanBytesMax } from "../../api/wire/values.ts";
+import { labelBytesMax, labelsMax } from "../../protocol/labels.ts";
+import { valueBytesMax } from "../../protocol/large-values.ts";
+import { idBytesMax } from "../../protocol/names.ts";
+import { unreadSignalsMax } from "../../runs/format/run.ts";
+import { opLengthMax } from "../../sdk/interpreter/scope.ts";
+import { selectsMax } from "../../sdk/interpreter/commit/selects.ts";
+import { depthMax } from "../../sdk/values/stored/walk.ts";
+import { concurrencyMax, itemsMax } from "../../sdk/workflow/operations/map.ts";
+import { pollBytesMax } from "../../select/leases/demand.ts";
+import { journalMax } from "../../select/states/journal.ts";
+import { table } from "./markdown.ts";
 
 const heading = "## Maximum sizes";
 

@@ -1,8 +1,8 @@
 /**
  * docs/reference/modules.md: the modules of the package besides `slct/client` and `slct/sdk`.
  */
-import type { Declarations } from "./declarations.js";
-import { code, exportsList, membersList, optionsList, page } from "./markdown.js";
+import type { Declarations } from "./declarations.ts";
+import { code, exportsList, membersList, optionsList, page } from "./markdown.ts";
 
 interface Module {
   readonly name: string;

@@ -3,13 +3,13 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { clientPage } from "./client-page.js";
-import { Declarations } from "./declarations.js";
-import { errorsPage } from "./errors-page.js";
-import { modules, modulesPage } from "./modules-page.js";
-import { withSessionsSchema } from "./sessions-schema.js";
-import { workerPage } from "./worker-page.js";
-import { workflowsPage } from "./workflows-page.js";
+import { clientPage } from "./client-page.ts";
+import { Declarations } from "./declarations.ts";
+import { errorsPage } from "./errors-page.ts";
+import { modules, modulesPage } from "./modules-page.ts";
+import { withSessionsSchema } from "./sessions-schema.ts";
+import { workerPage } from "./worker-page.ts";
+import { workflowsPage } from "./workflows-page.ts";
 
 /** The text of each page, by its path from `root`. */
 export function referencePages(root: string): Readonly<Record<string, string>> {

@@ -1,7 +1,7 @@
 /**
  * Turns texts that were written for a terminal or for OpenAPI into Markdown.
  */
-import { table } from "./markdown.js";
+import { table } from "./markdown.ts";
 
 /** Flags become code, and characters that Markdown would interpret are escaped. Code in backticks stays as it is. */
 export function markdownOf(text: string): string {

@@ -1,9 +1,9 @@
 /**
  * Generates docs/reference/problems.md. The compiler demands a row for each code. test/api/pages.test.ts compares it.
  */
-import type { FindingOut } from "../../protocol/http/inspection.js";
-import type { RunProblemOut } from "../../protocol/http/runs.js";
-import { code, table } from "./markdown.js";
+import type { FindingOut } from "../../protocol/http/inspection.ts";
+import type { RunProblemOut } from "../../protocol/http/runs.ts";
+import { code, table } from "./markdown.ts";
 
 const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: string; readonly remedy: string }>> = {
   retrying: {

@@ -1,15 +1,15 @@
 /**
  * Generates docs/reference/routes.md from the tables of /openapi.json. test/api/pages.test.ts compares it.
  */
-import { rows } from "../../api/routes.js";
-import { parameters } from "../../api/routes/parameters.js";
-import type { Row } from "../../api/routes/route.js";
-import { fieldsList, linkTo, plainTypeOf, referencesIn, typeOf, type Sections } from "./fields.js";
-import { code } from "./markdown.js";
-import { commonRules } from "./openapi/common-rules.js";
-import { tagOf } from "./openapi/document.js";
-import { markdownOf, withLinks } from "./plain-text.js";
-import { schemas, shapes, type Schema } from "./shapes.js";
+import { rows } from "../../api/routes.ts";
+import { parameters } from "../../api/routes/parameters.ts";
+import type { Row } from "../../api/routes/route.ts";
+import { fieldsList, linkTo, plainTypeOf, referencesIn, typeOf, type Sections } from "./fields.ts";
+import { code } from "./markdown.ts";
+import { commonRules } from "./openapi/common-rules.ts";
+import { tagOf } from "./openapi/document.ts";
+import { markdownOf, withLinks } from "./plain-text.ts";
+import { schemas, shapes, type Schema } from "./shapes.ts";
 
 type ParameterKey = keyof typeof parameters;
 

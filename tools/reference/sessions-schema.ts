@@ -10,9 +10,9 @@ import {
   levelsMax,
   message,
   name,
-} from "../../src/host/worker/protocol/schemas.js";
-import { event, events, hostMessage } from "../../src/host/worker/protocol/sent-schemas.js";
-import { code, table } from "./markdown.js";
+} from "../../src/host/worker/protocol/schemas.ts";
+import { event, events, hostMessage } from "../../src/host/worker/protocol/sent-schemas.ts";
+import { code, table } from "./markdown.ts";
 
 type Fields = Readonly<Record<string, SchemaObject>>;
 

@@ -3,7 +3,7 @@
  * of them once. They are not components of /openapi.json, because that would change the clients that users generate.
  */
 import { isDeepStrictEqual } from "node:util";
-import { schemas as components } from "../../api/contract.js";
+import { schemas as components } from "../../api/contract.ts";
 
 /** The parts of a JSON Schema that the page shows. */
 export interface Schema {

@@ -1,8 +1,8 @@
 /**
  * docs/reference/worker.md: `worker`, `serve`, and the other functions that take the workflows of a program.
  */
-import type { Declarations } from "./declarations.js";
-import { code, membersList, optionsList, page, without } from "./markdown.js";
+import type { Declarations } from "./declarations.ts";
+import { code, membersList, optionsList, page, without } from "./markdown.ts";
 
 export function workerPage(declarations: Declarations): string {
   const members = (type: string) => declarations.members("sdk/sdk.ts", type);

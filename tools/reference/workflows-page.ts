@@ -1,6 +1,6 @@
 /** docs/reference/workflows.md: the options of definitions, everything on `p`, and the exports of `slct/sdk`. */
-import type { Declarations } from "./declarations.js";
-import { CallLists, exportsList, membersList, optionsList, page, sectionsOf, without } from "./markdown.js";
+import type { Declarations } from "./declarations.ts";
+import { CallLists, exportsList, membersList, optionsList, page, sectionsOf, without } from "./markdown.ts";
 
 const module = "sdk/sdk.ts";
 

@@ -1,11 +1,11 @@
 /**
  * A client that reads a backup slowly, while the cluster continues to work.
  */
-import { ArchiveError } from "../../cluster/snapshots/archive-format.js";
-import { readArchive } from "../../cluster/snapshots/archive.js";
-import type { RestartingNode } from "../../cluster/restarting-node.js";
-import { decodeRecord } from "../../cluster/store/record.js";
-import type { Reference } from "./checks/reference.js";
+import { ArchiveError } from "../../cluster/snapshots/archive-format.ts";
+import { readArchive } from "../../cluster/snapshots/archive.ts";
+import type { RestartingNode } from "../../cluster/restarting-node.ts";
+import { decodeRecord } from "../../cluster/store/record.ts";
+import type { Reference } from "./checks/reference.ts";
 
 /**
  * @param rest resolves when the client is ready for the next part

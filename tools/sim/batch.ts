@@ -4,10 +4,10 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import type { SimConfig, StoreKind } from "./config.js";
-import type { Case } from "./shrink.js";
-import type { Summary } from "./summary.js";
-import type { Task } from "./worker.js";
+import type { SimConfig, StoreKind } from "./config.ts";
+import type { Case } from "./shrink.ts";
+import type { Summary } from "./summary.ts";
+import type { Task } from "./worker.ts";
 
 export interface BatchOptions {
   readonly first: number;

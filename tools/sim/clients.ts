@@ -5,24 +5,24 @@
  * Requests refer to states and channels that exist in the model at that moment, so that they affect each other. The
  * oracle checks the responses.
  */
-import { SlctError } from "../../protocol/errors.js";
-import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Command } from "../../select/command.js";
-import type { Committed, Waitable } from "../../cluster/node.js";
-import type { Replica } from "../../cluster/replica.js";
-import type { RestartingNode } from "../../cluster/restarting-node.js";
-import type { Ref } from "../../select/types.js";
-import { takeBackup } from "./backup.js";
-import { wallStartMs } from "./cluster/clock.js";
-import type { SimConfig } from "./config.js";
-import type { Loop } from "./loop.js";
-import { commandOf } from "./model/draw/steps.js";
-import type { SimNode } from "./cluster/node.js";
-import type { Attempt, Oracle } from "./checks/oracle.js";
-import { mix, Random, streamSeed } from "../random.js";
-import type { Reference } from "./checks/reference.js";
-import type { Trace } from "./trace.js";
-import type { Verdict } from "./checks/verdict.js";
+import { SlctError } from "../../protocol/errors.ts";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import type { Command } from "../../select/command.ts";
+import type { Committed, Waitable } from "../../cluster/node.ts";
+import type { Replica } from "../../cluster/replica.ts";
+import type { RestartingNode } from "../../cluster/restarting-node.ts";
+import type { Ref } from "../../select/types.ts";
+import { takeBackup } from "./backup.ts";
+import { wallStartMs } from "./cluster/clock.ts";
+import type { SimConfig } from "./config.ts";
+import type { Loop } from "./loop.ts";
+import { commandOf } from "./model/draw/steps.ts";
+import type { SimNode } from "./cluster/node.ts";
+import type { Attempt, Oracle } from "./checks/oracle.ts";
+import { mix, Random, streamSeed } from "../random.ts";
+import type { Reference } from "./checks/reference.ts";
+import type { Trace } from "./trace.ts";
+import type { Verdict } from "./checks/verdict.ts";
 
 export interface Service {
   readonly config: SimConfig;

@@ -4,9 +4,9 @@
  * Each seed enables only some classes of faults (swarm testing), because a fault that is always present can hide a bug.
  * The configuration is plain JSON, so that a failing run can be stored. The rates follow TigerBeetle's vopr.zig.
  */
-import type { Settings } from "../../select/types.js";
-import type { ClockConfig } from "./cluster/clock.js";
-import { Random, streamSeed } from "../random.js";
+import type { Settings } from "../../select/types.ts";
+import type { ClockConfig } from "./cluster/clock.ts";
+import { Random, streamSeed } from "../random.ts";
 
 export const faultClasses = [
   "loss",

@@ -1,7 +1,7 @@
 /** Copies the directory of an open store, as a crash would leave it. */
 import { cpSync, readdirSync, rmSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
-import { lockName } from "../../cluster/disk/lock.js";
+import { lockName } from "../../cluster/disk/lock.ts";
 
 /** Reading LevelDB's lock file would release the lock. */
 const filter = (path: string): boolean => ![lockName, "LOCK"].includes(basename(path));

@@ -1,8 +1,8 @@
 /**
  * Describes frames in words, for the trace of a failed run.
  */
-import type { Message } from "../../raft/types.js";
-import type { Frame } from "../../cluster/links.js";
+import type { Message } from "../../raft/types.ts";
+import type { Frame } from "../../cluster/links.ts";
 
 export function describe(frame: Frame): string {
   switch (frame.kind) {

@@ -4,7 +4,7 @@
  * After each event, all promise jobs that are ready run, and only then the next event. So the code of a node can use
  * promises, and a run still depends only on the order of the events.
  */
-import { invariant } from "../../protocol/frozen/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.ts";
 
 export interface Event {
   readonly atMs: number;

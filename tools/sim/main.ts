@@ -6,16 +6,16 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { runBatch, shrinkApart } from "./batch.js";
-import { bugs } from "./bugs/catalogue.js";
-import { hunt, type Hunt } from "./bugs/hunt.js";
-import { buildMutant } from "./bugs/mutant.js";
-import { drawConfig, storeKinds } from "./config.js";
-import { bugTable, figuresOf, textOf } from "./report.js";
-import { replay, type Case } from "./shrink.js";
-import { simulate, type Result } from "./simulation.js";
-import type { Summary } from "./summary.js";
-import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.js";
+import { runBatch, shrinkApart } from "./batch.ts";
+import { bugs } from "./bugs/catalogue.ts";
+import { hunt, type Hunt } from "./bugs/hunt.ts";
+import { buildMutant } from "./bugs/mutant.ts";
+import { drawConfig, storeKinds } from "./config.ts";
+import { bugTable, figuresOf, textOf } from "./report.ts";
+import { replay, type Case } from "./shrink.ts";
+import { simulate, type Result } from "./simulation.ts";
+import type { Summary } from "./summary.ts";
+import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.ts";
 
 const usage = `usage: npm run sim -- [flags]
 

@@ -1,10 +1,10 @@
 /**
  * The figures of a batch, and the table of the planted bugs.
  */
-import type { Bug } from "./bugs/bug.js";
-import type { Hunt } from "./bugs/hunt.js";
-import type { DiskFigures } from "./cluster/real-records.js";
-import type { Summary } from "./summary.js";
+import type { Bug } from "./bugs/bug.ts";
+import type { Hunt } from "./bugs/hunt.ts";
+import type { DiskFigures } from "./cluster/real-records.ts";
+import type { Summary } from "./summary.ts";
 
 /** The content of the file that `--json` writes. */
 export interface Figures {

@@ -3,9 +3,9 @@
  *
  * A change is kept if the run still breaks the same invariant. Source: delta debugging (Zeller, ddmin).
  */
-import { drawConfig, type SimConfig } from "./config.js";
-import type { Fault } from "./faults/schedule.js";
-import { simulate, type Result } from "./simulation.js";
+import { drawConfig, type SimConfig } from "./config.ts";
+import type { Fault } from "./faults/schedule.ts";
+import { simulate, type Result } from "./simulation.ts";
 
 /** A run that can be repeated. This is the format of the files in `test/sim/regressions/`. */
 export interface Case {

@@ -2,30 +2,30 @@
  * One run: a cluster with clients and faults, determined by one configuration. At the end a quorum of the nodes runs
  * without faults, and the cluster must recover.
  */
-import { newestVersion } from "../../protocol/frozen/versions.js";
-import type { NodeConfig } from "../../cluster/config.js";
-import { addressOf, clusterId, idOf } from "./cluster/address.js";
-import { Buggify } from "./faults/buggify.js";
-import { Clients } from "./clients.js";
-import type { SimConfig } from "./config.js";
-import { describe } from "./describe.js";
-import { Loop, outsideJobs } from "./loop.js";
-import { Nemesis } from "./faults/nemesis.js";
-import { Network } from "./cluster/network.js";
-import { RealDisks, type DiskFigures } from "./cluster/real-records.js";
-import { SimRecords } from "./cluster/sim-records.js";
-import { SimNode } from "./cluster/node.js";
-import { Operator } from "./faults/operator.js";
-import { Oracle } from "./checks/oracle.js";
-import { streamSeed } from "../random.js";
-import { RaftChecks } from "./checks/raft-checks.js";
-import { Recovery } from "./checks/recovery.js";
-import { Reference } from "./checks/reference.js";
-import { Schedule, type Fault } from "./faults/schedule.js";
-import type { RunContext } from "./cluster/run-context.js";
-import { Trace } from "./trace.js";
-import { Verdict } from "./checks/verdict.js";
-import { check, Violation } from "./checks/violation.js";
+import { newestVersion } from "../../protocol/frozen/versions.ts";
+import type { NodeConfig } from "../../cluster/config.ts";
+import { addressOf, clusterId, idOf } from "./cluster/address.ts";
+import { Buggify } from "./faults/buggify.ts";
+import { Clients } from "./clients.ts";
+import type { SimConfig } from "./config.ts";
+import { describe } from "./describe.ts";
+import { Loop, outsideJobs } from "./loop.ts";
+import { Nemesis } from "./faults/nemesis.ts";
+import { Network } from "./cluster/network.ts";
+import { RealDisks, type DiskFigures } from "./cluster/real-records.ts";
+import { SimRecords } from "./cluster/sim-records.ts";
+import { SimNode } from "./cluster/node.ts";
+import { Operator } from "./faults/operator.ts";
+import { Oracle } from "./checks/oracle.ts";
+import { streamSeed } from "../random.ts";
+import { RaftChecks } from "./checks/raft-checks.ts";
+import { Recovery } from "./checks/recovery.ts";
+import { Reference } from "./checks/reference.ts";
+import { Schedule, type Fault } from "./faults/schedule.ts";
+import type { RunContext } from "./cluster/run-context.ts";
+import { Trace } from "./trace.ts";
+import { Verdict } from "./checks/verdict.ts";
+import { check, Violation } from "./checks/violation.ts";
 
 export interface RunOptions {
   /** Faults to repeat. By default, faults are drawn from the seed. */

@@ -1,9 +1,9 @@
 /**
  * The part of a result that is needed for the figures of many runs.
  */
-import type { DiskFigures } from "./cluster/real-records.js";
-import type { StoreKind } from "./config.js";
-import type { Result } from "./simulation.js";
+import type { DiskFigures } from "./cluster/real-records.ts";
+import type { StoreKind } from "./config.ts";
+import type { Result } from "./simulation.ts";
 
 export interface Summary {
   readonly seed: number;

@@ -1,7 +1,7 @@
 /**
  * A hash over all events of a run and, on request, the last of them in words.
  */
-import { mix } from "../random.js";
+import { mix } from "../random.ts";
 
 export class Trace {
   #hash = 1;

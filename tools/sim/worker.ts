@@ -1,10 +1,10 @@
 /**
  * The process that runs seeds, or shrinks one. batch.ts starts it, also from the directory of a mutant.
  */
-import { drawConfig, type StoreKind } from "./config.js";
-import { shrinkRun } from "./shrink.js";
-import { simulate } from "./simulation.js";
-import { summarise } from "./summary.js";
+import { drawConfig, type StoreKind } from "./config.ts";
+import { shrinkRun } from "./shrink.ts";
+import { simulate } from "./simulation.ts";
+import { summarise } from "./summary.ts";
 
 export type Task =
   /** Runs the seeds `first`, `first + step`, … below `end`. The worker sends a Summary for each. */

@@ -3,9 +3,9 @@
  */
 import { jsonSchema, simulateReadableStream, tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
-import { runAgent, stepOf } from "../../sdk/ai.js";
-import { workflow } from "../../sdk/sdk.js";
-import { addEffect } from "./effects.js";
+import { runAgent, stepOf } from "../../sdk/ai.ts";
+import { workflow } from "../../sdk/sdk.ts";
+import { addEffect } from "./effects.ts";
 
 /** The texts of its two model calls. */
 export const answers = {

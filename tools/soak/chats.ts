@@ -3,10 +3,10 @@
  */
 import { deepStrictEqual as same, ok } from "node:assert";
 import { readUIMessageStream, simulateReadableStream, type UIMessage, type UIMessageChunk } from "ai";
-import { chatHandler } from "../../sdk/ai.js";
-import { DurableChatTransport } from "../../sdk/ai/chat.js";
-import { answers, greeting } from "./agent.js";
-import { finish, patienceMs, type Story, type World } from "./world.js";
+import { chatHandler } from "../../sdk/ai.ts";
+import { DurableChatTransport } from "../../sdk/ai/chat.ts";
+import { answers, greeting } from "./agent.ts";
+import { finish, patienceMs, type Story, type World } from "./world.ts";
 
 /** This text is too large to be sent with each step, so it makes a chat store its history apart. */
 const longText = "Please refund. ".repeat(400);

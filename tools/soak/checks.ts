@@ -1,7 +1,7 @@
 /**
  * Judges the side effects of a soak test. Pure: each function gives the violations that it finds.
  */
-import type { Effect } from "./effects.js";
+import type { Effect } from "./effects.ts";
 
 /** The steps of a run. Each begins when the result of the one before is stored. */
 export interface Expected {

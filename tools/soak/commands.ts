@@ -6,9 +6,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
-import { mainFile, membersOf } from "../../src/cli/local/node-process.js";
-import { builtFile } from "../../src/cli/local/project.js";
-import { SlctCluster } from "../bench/slct.js";
+import { mainFile, membersOf } from "../../src/cli/local/node-process.ts";
+import { builtFile } from "../../src/cli/local/project.ts";
+import { SlctCluster } from "../bench/slct.ts";
 
 export interface Backup {
   readonly url: string;

@@ -1,10 +1,10 @@
 /**
  * All that a TypeScript worker of the soak test serves. `slct run check` imports this module too.
  */
-import { scheduler } from "../../sdk/schedules.js";
-import { agentOf, greeter } from "./agent.js";
-import { ledgerDefinitions, nowhere } from "./ledger/workflows.js";
-import { workflows as workflowsOf } from "./workflows.js";
+import { scheduler } from "../../sdk/schedules.ts";
+import { agentOf, greeter } from "./agent.ts";
+import { ledgerDefinitions, nowhere } from "./ledger/workflows.ts";
+import { workflows as workflowsOf } from "./workflows.ts";
 
 export function deployment(dir: string, { isNew }: { readonly isNew: boolean }) {
   return [...workflowsOf(dir, { isNew }).all, agentOf(dir), greeter, ...scheduler.workflows];

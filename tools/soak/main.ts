@@ -5,8 +5,8 @@ import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
-import { soak } from "./soak.js";
-import { numberFlag, parseFlags } from "../../scripts/flags.js";
+import { soak } from "./soak.ts";
+import { numberFlag, parseFlags } from "../../scripts/flags.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--rate R] [--kill-seconds S] [--python PATH] [--seed S] [--data DIR] [--store URL]
 

@@ -2,10 +2,10 @@
  * What the operator of the soak test does with single runs.
  */
 import { deepStrictEqual as same, rejects } from "node:assert";
-import { poll } from "../../src/cli/local/cluster-status.js";
-import { approve, beforeApproval, finishOrder, sell, startOrder } from "./stories.js";
-import { strike } from "./work.js";
-import { finish, patienceMs, type Story, type World } from "./world.js";
+import { poll } from "../../src/cli/local/cluster-status.ts";
+import { approve, beforeApproval, finishOrder, sell, startOrder } from "./stories.ts";
+import { strike } from "./work.ts";
+import { finish, patienceMs, type Story, type World } from "./world.ts";
 
 /** Lets an order fail at its last step. */
 async function failToShip(world: World, n: number): Promise<void> {

@@ -4,9 +4,9 @@
 import { deepStrictEqual as same, ok, rejects } from "node:assert";
 import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { supersedes, type Published } from "../../sdk/client.js";
-import { limits } from "./workflows.js";
-import { finish, patienceMs, type Story, type World } from "./world.js";
+import { supersedes, type Published } from "../../sdk/client.ts";
+import { limits } from "./workflows.ts";
+import { finish, patienceMs, type Story, type World } from "./world.ts";
 
 /** Afterwards the world may have another client. */
 type Meanwhile = () => Promise<void>;

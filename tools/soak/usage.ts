@@ -1,7 +1,7 @@
 /**
  * Judges the memory and the disk of the processes that a soak test never kills.
  */
-import { median } from "../bench/load/statistics.js";
+import { median } from "../bench/load/statistics.ts";
 
 /**
  * What is measured, and by how many MiB it may grow besides the factor. A store frees its disk in files of 64 MiB, and has

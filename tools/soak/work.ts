@@ -4,8 +4,8 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Failure, type StepOptions, type WorkflowContext } from "../../sdk/sdk.js";
-import { addEffect } from "./effects.js";
+import { Failure, type StepOptions, type WorkflowContext } from "../../sdk/sdk.ts";
+import { addEffect } from "./effects.ts";
 
 /** @param run names the side effect. Default: the ID of the run */
 export type Work = (p: WorkflowContext, step: string, run?: string, options?: StepOptions) => PromiseLike<void>;

@@ -1,8 +1,8 @@
 /** A TypeScript worker of the soak test: `worker.js DIR NAME ENDPOINT…`. It ends when its standard input does. */
-import { worker } from "../../sdk/sdk.js";
-import { deployment } from "./deployment.js";
-import { linkToParent } from "./ledger/link.js";
-import { ledgerDefinitions } from "./ledger/workflows.js";
+import { worker } from "../../sdk/sdk.ts";
+import { deployment } from "./deployment.ts";
+import { linkToParent } from "./ledger/link.ts";
+import { ledgerDefinitions } from "./ledger/workflows.ts";
 
 const [dir = "", name, ...endpoints] = process.argv.slice(2);
 worker({ endpoints, workflows: deployment(dir, { isNew: name === "typescript-2" }) });

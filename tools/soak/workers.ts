@@ -3,10 +3,10 @@ import { spawn, type ChildProcess, type StdioOptions } from "node:child_process"
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
-import { builtFile, projectDir } from "../../src/cli/local/project.js";
-import { heapFlags, heapVariables, liveHeapMiB } from "../bench/load/heap.js";
-import type { Ledger } from "./ledger/ledger.js";
-import type { Message } from "./ledger/link.js";
+import { builtFile, projectDir } from "../../src/cli/local/project.ts";
+import { heapFlags, heapVariables, liveHeapMiB } from "../bench/load/heap.ts";
+import type { Ledger } from "./ledger/ledger.ts";
+import type { Message } from "./ledger/link.ts";
 
 export interface WorkersOptions {
   readonly dir: string;

@@ -1,9 +1,9 @@
 /**
  * The TypeScript workflows of the soak test.
  */
-import type { WorkflowRef } from "../../sdk/client.js";
-import { activity, batch, Failure, object, typed, workflow } from "../../sdk/sdk.js";
-import { isOnStrike, workIn, type Work } from "./work.js";
+import type { WorkflowRef } from "../../sdk/client.ts";
+import { activity, batch, Failure, object, typed, workflow } from "../../sdk/sdk.ts";
+import { isOnStrike, workIn, type Work } from "./work.ts";
 
 export interface Order {
   /** The ID of the run. A fork has that of its original. */

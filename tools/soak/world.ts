@@ -1,11 +1,11 @@
 /**
  * What the stories of the soak test share.
  */
-import type { Client } from "../../sdk/client.js";
-import type { Random } from "../random.js";
-import { endStep, type Expected } from "./checks.js";
-import { addEffect } from "./effects.js";
-import type { Workflows } from "./workflows.js";
+import type { Client } from "../../sdk/client.ts";
+import type { Random } from "../random.ts";
+import { endStep, type Expected } from "./checks.ts";
+import { addEffect } from "./effects.ts";
+import type { Workflows } from "./workflows.ts";
 
 export interface World extends Workflows {
   /** A restore replaces it. */

@@ -1,32 +1,32 @@
 /**
  * The handlers of `/definition` and `/limit`, which read and change the timeouts, priorities and limits that workers declare.
  */
-import type { Node, Question } from "../../../cluster/node.js";
-import { definitionId, definitionsIn, type DefinitionOut } from "../../../protocol/definitions.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { readRuleId, ruleId, rulePrefix } from "../../../protocol/frozen/limits.js";
-import { splitId } from "../../../protocol/frozen/names.js";
-import type { TakeLimitsOut, UseOut } from "../../../protocol/http/inspection.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import type { LimitOut } from "../../../protocol/limits.js";
-import { isNamespace, isWorkflowName } from "../../../protocol/names.js";
+import type { Node, Question } from "../../../cluster/node.ts";
+import { definitionId, definitionsIn, type DefinitionOut } from "../../../protocol/definitions.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { readRuleId, ruleId, rulePrefix } from "../../../protocol/frozen/limits.ts";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import type { TakeLimitsOut, UseOut } from "../../../protocol/http/inspection.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import type { LimitOut } from "../../../protocol/limits.ts";
+import { isNamespace, isWorkflowName } from "../../../protocol/names.ts";
 import {
   declare,
   declareAll,
   endStops,
   listDefinitions,
   removeDefinition,
-} from "../../../runs/requests/limits/definitions.js";
-import { limitOut, listRules, setLimit } from "../../../runs/requests/limits/limits.js";
-import { listTakeLimits, setTakeLimit } from "../../../runs/requests/limits/take-limits.js";
-import { boundOutText } from "../../../runs/views/limits.js";
-import { checkRead } from "../../access/rights.js";
-import { json, neededBodyOf, type Exchange, type Reply } from "../../exchange.js";
-import { definitionOf, nameOf } from "../../wire/definitions.js";
-import { filterOf, flagOf } from "../../wire/query.js";
-import { textOf } from "../../wire/runs.js";
-import { refuse } from "../../wire/values.js";
-import type { RunHandler } from "./runs.js";
+} from "../../../runs/requests/limits/definitions.ts";
+import { limitOut, listRules, setLimit } from "../../../runs/requests/limits/limits.ts";
+import { listTakeLimits, setTakeLimit } from "../../../runs/requests/limits/take-limits.ts";
+import { boundOutText } from "../../../runs/views/limits.ts";
+import { checkRead } from "../../access/rights.ts";
+import { json, neededBodyOf, type Exchange, type Reply } from "../../exchange.ts";
+import { definitionOf, nameOf } from "../../wire/definitions.ts";
+import { filterOf, flagOf } from "../../wire/query.ts";
+import { textOf } from "../../wire/runs.ts";
+import { refuse } from "../../wire/values.ts";
+import type { RunHandler } from "./runs.ts";
 
 export const getDefinitions: RunHandler = async (exchange, service) => {
   const state = await service.getState(definitionId(typeIn(exchange)));

@@ -2,10 +2,10 @@
  * The rights `start` and `signal`. On their routes for runs, the token counts as one that may write. So each handler must
  * refuse a body that does more than the right allows, and its response must not show the run.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import { splitId } from "../../../protocol/frozen/names.js";
-import { hasOnly, visibleTo, type NarrowRight } from "../../access/rights.js";
-import { idOf, type Exchange } from "../../exchange.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import { hasOnly, visibleTo, type NarrowRight } from "../../access/rights.ts";
+import { idOf, type Exchange } from "../../exchange.ts";
 
 /** Whether the caller has only this right to change the run of the request. */
 export function mayOnly(right: NarrowRight, exchange: Exchange): boolean {

@@ -1,11 +1,11 @@
 /**
  * Refuses to close the channel of a run's promise if a repair of that run has replaced the promise.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import { isPromiseOf, ownerOf, repairsChannel } from "../../../protocol/names.js";
-import { checkPromise } from "../../../runs/requests/repairs/promises.js";
-import { chanOf, local, type Exchange } from "../../exchange.js";
-import { withStateApi } from "../../runs/state-api.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { isPromiseOf, ownerOf, repairsChannel } from "../../../protocol/names.ts";
+import { checkPromise } from "../../../runs/requests/repairs/promises.ts";
+import { chanOf, local, type Exchange } from "../../exchange.ts";
+import { withStateApi } from "../../runs/state-api.ts";
 
 /** @throws SlctError `closed` if a repair has replaced the promise */
 export async function refuseReplacedPromise(exchange: Exchange): Promise<void> {

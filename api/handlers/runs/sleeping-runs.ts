@@ -4,16 +4,16 @@
  * The node reads only its own records for this. So a signal costs no further request, and a further write only before a
  * move. The signal is stored in any case, so the sender's write succeeds even if the waking fails.
  */
-import type { Node } from "../../../cluster/node.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { isRunData } from "../../../runs/format/format.js";
-import { isInboxOf, ownerOf, prefixOf, typeOf } from "../../../protocol/names.js";
-import { isEnvelope, startSelect, wakeSelect } from "../../../runs/format/run.js";
-import type { WorkersOut } from "../../../protocol/http/runs.js";
-import { wouldMove } from "../../../protocol/serves.js";
-import type { PatchCommand, PutCommand } from "../../../select/command.js";
-import type { Raw } from "../../../select/types.js";
-import { local } from "../../exchange.js";
+import type { Node } from "../../../cluster/node.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { isRunData } from "../../../runs/format/format.ts";
+import { isInboxOf, ownerOf, prefixOf, typeOf } from "../../../protocol/names.ts";
+import { isEnvelope, startSelect, wakeSelect } from "../../../runs/format/run.ts";
+import type { WorkersOut } from "../../../protocol/http/runs.ts";
+import { wouldMove } from "../../../protocol/serves.ts";
+import type { PatchCommand, PutCommand } from "../../../select/command.ts";
+import type { Raw } from "../../../select/types.ts";
+import { local } from "../../exchange.ts";
 
 const decoder = new TextDecoder();
 

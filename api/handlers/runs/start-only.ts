@@ -5,16 +5,16 @@
  * these requests the token counts as one that may write. So the body must not make that node do more than a start, and the
  * response must not show the run.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import { splitId } from "../../../protocol/frozen/names.js";
-import { isHistoryLink } from "../../../runs/format/values/history.js";
-import { markLabel } from "../../../protocol/labels.js";
-import type { BriefOut } from "../../../protocol/http/runs.js";
-import type { Start } from "../../../runs/format/start.js";
-import type { StateApi } from "../../../runs/requests/service.js";
-import { startRun } from "../../../runs/requests/starts/start.js";
-import { ignoring } from "../../../runs/requests/states.js";
-import { idOf, type Exchange } from "../../exchange.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import { isHistoryLink } from "../../../runs/format/values/history.ts";
+import { markLabel } from "../../../protocol/labels.ts";
+import type { BriefOut } from "../../../protocol/http/runs.ts";
+import type { Start } from "../../../runs/format/start.ts";
+import type { StateApi } from "../../../runs/requests/service.ts";
+import { startRun } from "../../../runs/requests/starts/start.ts";
+import { ignoring } from "../../../runs/requests/states.ts";
+import { idOf, type Exchange } from "../../exchange.ts";
 
 /**
  * Starts the run with an untrusted input, to which the worker applies its schema, even if `Code` says that typed code has sent it.

@@ -3,21 +3,21 @@
  *
  * The handler reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
  */
-import type { Restore } from "../../../select/restore.js";
-import { inViewOf, knowsForms } from "../../runs/forms.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { resultChannel } from "../../../protocol/frozen/names.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import { isSameRun, replacedText, runMark, type StreamOut } from "../../../runs/format/values/streams.js";
-import type { StateApi } from "../../../runs/requests/service.js";
-import { apart, loadRun } from "../../../runs/requests/states.js";
-import { readPage, type Range } from "../../../runs/requests/reads/streams.js";
-import { beginEvents, errorText, wantsEvents, writeEvents } from "../../http/event-stream.js";
-import { freshen, idOf, local, signalOf, waitMsOf, type Exchange, type Reply } from "../../exchange.js";
-import { markedTime } from "../../restored.js";
-import { streamOf } from "../../runs/state-api.js";
-import { filterOf, wholeOf } from "../../wire/query.js";
-import { refuse } from "../../wire/values.js";
+import type { Restore } from "../../../select/restore.ts";
+import { inViewOf, knowsForms } from "../../runs/forms.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { resultChannel } from "../../../protocol/frozen/names.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import { isSameRun, replacedText, runMark, type StreamOut } from "../../../runs/format/values/streams.ts";
+import type { StateApi } from "../../../runs/requests/service.ts";
+import { apart, loadRun } from "../../../runs/requests/states.ts";
+import { readPage, type Range } from "../../../runs/requests/reads/streams.ts";
+import { beginEvents, errorText, wantsEvents, writeEvents } from "../../http/event-stream.ts";
+import { freshen, idOf, local, signalOf, waitMsOf, type Exchange, type Reply } from "../../exchange.ts";
+import { markedTime } from "../../restored.ts";
+import { streamOf } from "../../runs/state-api.ts";
+import { filterOf, wholeOf } from "../../wire/query.ts";
+import { refuse } from "../../wire/values.ts";
 
 interface Position extends Range {
   /** Tells the run from earlier and later runs with its ID. Undefined means the run that has the ID now. */

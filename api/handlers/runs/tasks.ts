@@ -1,19 +1,19 @@
 /**
  * The handlers for activity workers that have only HTTP: a worker polls a queue, sends heartbeats, and reports the end of each task.
  */
-import { splitId } from "../../../protocol/frozen/names.js";
-import { isWorkflowName } from "../../../protocol/names.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.js";
-import type { NodeApi } from "../../../runs/requests/service.js";
-import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../../exchange.js";
-import { lockOf } from "../../wire/commands.js";
-import { errorOf } from "../../wire/errors.js";
-import { leaseMsOf, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../../wire/query.js";
-import { runValueOf, valueOf } from "../../wire/runs.js";
-import { msWithUnit } from "../../wire/times.js";
-import { refuse } from "../../wire/values.js";
-import type { RunHandler } from "./runs.js";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import { isWorkflowName } from "../../../protocol/names.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.ts";
+import type { NodeApi } from "../../../runs/requests/service.ts";
+import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../../exchange.ts";
+import { lockOf } from "../../wire/commands.ts";
+import { errorOf } from "../../wire/errors.ts";
+import { leaseMsOf, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../../wire/query.ts";
+import { runValueOf, valueOf } from "../../wire/runs.ts";
+import { msWithUnit } from "../../wire/times.ts";
+import { refuse } from "../../wire/values.ts";
+import type { RunHandler } from "./runs.ts";
 
 export const pollQueue: RunHandler = async (exchange, service) => {
   const { api, params, query, req, res } = exchange;

@@ -2,13 +2,13 @@
  * `GET /run/{id}`: reads a run, and waits for it. A wait keeps only the version of the run in memory, and the clients
  * that one write wakes share one response.
  */
-import { runStatuses } from "../../../protocol/http/runs.js";
-import { isEnd, isReached, type Wait } from "../../../runs/views/summary.js";
-import { runOut, type RunValues } from "../../../runs/requests/reads/read.js";
-import type { StateApi } from "../../../runs/requests/service.js";
-import { apart, loadRun } from "../../../runs/requests/states.js";
-import { freshen, idOf, json, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../../exchange.js";
-import { afterOf, oneOf } from "../../wire/query.js";
+import { runStatuses } from "../../../protocol/http/runs.ts";
+import { isEnd, isReached, type Wait } from "../../../runs/views/summary.ts";
+import { runOut, type RunValues } from "../../../runs/requests/reads/read.ts";
+import type { StateApi } from "../../../runs/requests/service.ts";
+import { apart, loadRun } from "../../../runs/requests/states.ts";
+import { freshen, idOf, json, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../../exchange.ts";
+import { afterOf, oneOf } from "../../wire/query.ts";
 
 const untils = [...runStatuses, "ended"] as const;
 

@@ -6,17 +6,17 @@
  */
 import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { SlctError } from "../../../protocol/errors.js";
-import type { BodyOf } from "../../contract.js";
-import { chunks, neededBodyOf, reachMinIndex } from "../../exchange.js";
-import type { Exchange, Handler, Reply } from "../../exchange.js";
-import { openInner, type InnerRoutes } from "../../inner.js";
-import { audit, report } from "../../log.js";
-import { problemBody, toProblem } from "../../problem.js";
-import type { Chunk } from "../../wire/json/writer.js";
-import { isNull, rawOf } from "../../wire/parts.js";
-import { preconditionsOf } from "../../wire/query.js";
-import { refuse } from "../../wire/values.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { BodyOf } from "../../contract.ts";
+import { chunks, neededBodyOf, reachMinIndex } from "../../exchange.ts";
+import type { Exchange, Handler, Reply } from "../../exchange.ts";
+import { openInner, type InnerRoutes } from "../../inner.ts";
+import { audit, report } from "../../log.ts";
+import { problemBody, toProblem } from "../../problem.ts";
+import type { Chunk } from "../../wire/json/writer.ts";
+import { isNull, rawOf } from "../../wire/parts.ts";
+import { preconditionsOf } from "../../wire/query.ts";
+import { refuse } from "../../wire/values.ts";
 
 type Item = BodyOf<"BatchItem">;
 

@@ -4,14 +4,14 @@
  * Several events can have the same log index. Only the last of them carries an `id`, so a client that resumes misses
  * none.
  */
-import type { Event } from "../../../cluster/node.js";
-import { beginEvents, errorText, wantsEvents, writeEvents } from "../../http/event-stream.js";
-import { freshen, json, signalOf, waitMsOf } from "../../exchange.js";
-import type { Exchange, Reply } from "../../exchange.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { wholeOf } from "../../wire/query.js";
-import { eventOut } from "../../wire/responses.js";
-import { namePrefix, refuse } from "../../wire/values.js";
+import type { Event } from "../../../cluster/node.ts";
+import { beginEvents, errorText, wantsEvents, writeEvents } from "../../http/event-stream.ts";
+import { freshen, json, signalOf, waitMsOf } from "../../exchange.ts";
+import type { Exchange, Reply } from "../../exchange.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { wholeOf } from "../../wire/query.ts";
+import { eventOut } from "../../wire/responses.ts";
+import { namePrefix, refuse } from "../../wire/values.ts";
 
 const pageMax = 1000;
 const anyIndex = { min: 0, max: Number.MAX_SAFE_INTEGER } as const;

@@ -1,12 +1,12 @@
 /**
  * Requests of workers: poll for states; take, extend, release and list leases; send a worker heartbeat; pause a state.
  */
-import { holdAt } from "../../../protocol/http/holds.js";
-import { refuseHolds } from "../../../migrations/newer-fields.js";
-import { SlctError } from "../../../protocol/errors.js";
-import type { Command } from "../../../select/command.js";
-import { senderOf } from "../../../protocol/http/worker-heartbeat.js";
-import type { LeasesOut } from "../../../protocol/http/responses.js";
+import { holdAt } from "../../../protocol/http/holds.ts";
+import { refuseHolds } from "../../../migrations/newer-fields.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { Command } from "../../../select/command.ts";
+import { senderOf } from "../../../protocol/http/worker-heartbeat.ts";
+import type { LeasesOut } from "../../../protocol/http/responses.ts";
 import {
   accepted,
   bodyOf,
@@ -19,17 +19,17 @@ import {
   submit,
   targetOf,
   waitMsOf,
-} from "../../exchange.js";
-import type { Exchange, Reply } from "../../exchange.js";
-import { watchHangUp } from "../../http/hang-ups.js";
-import { listChunks } from "../../wire/json/writer.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { leaseMsOf, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../../wire/query.js";
-import { namedWorkerOf, workerOf } from "../../wire/query.js";
-import { lockCommand, lockOf, mutation } from "../../wire/commands.js";
-import { namePrefix, plainText } from "../../wire/values.js";
-import { forWorker } from "../../restored.js";
-import { deliveryChunks } from "../../wire/responses.js";
+} from "../../exchange.ts";
+import type { Exchange, Reply } from "../../exchange.ts";
+import { watchHangUp } from "../../http/hang-ups.ts";
+import { listChunks } from "../../wire/json/writer.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { leaseMsOf, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../../wire/query.ts";
+import { namedWorkerOf, workerOf } from "../../wire/query.ts";
+import { lockCommand, lockOf, mutation } from "../../wire/commands.ts";
+import { namePrefix, plainText } from "../../wire/values.ts";
+import { forWorker } from "../../restored.ts";
+import { deliveryChunks } from "../../wire/responses.ts";
 
 export async function pollStates(exchange: Exchange): Promise<Reply> {
   const { api, query } = exchange;

@@ -1,17 +1,17 @@
 /**
  * Resumes paused states, one or many. The same request can correct a wrong callback.
  */
-import type { Callback, State } from "../../../select/types.js";
-import type { CallbackBody } from "../../../protocol/http/requests.js";
-import { isOutOfAttempts } from "../../../runs/format/pauses.js";
-import type { BodyOf } from "../../contract.js";
-import { bodyOf, freshen, json, targetOf } from "../../exchange.js";
-import type { Api, Exchange, Reply } from "../../exchange.js";
-import { mutation } from "../../wire/commands.js";
-import { parseCallback } from "../../wire/parts.js";
-import { clamp, cursorOf, cursorText, ranges } from "../../wire/query.js";
-import { namePrefix } from "../../wire/values.js";
-import { change } from "./lease.js";
+import type { Callback, State } from "../../../select/types.ts";
+import type { CallbackBody } from "../../../protocol/http/requests.ts";
+import { isOutOfAttempts } from "../../../runs/format/pauses.ts";
+import type { BodyOf } from "../../contract.ts";
+import { bodyOf, freshen, json, targetOf } from "../../exchange.ts";
+import type { Api, Exchange, Reply } from "../../exchange.ts";
+import { mutation } from "../../wire/commands.ts";
+import { parseCallback } from "../../wire/parts.ts";
+import { clamp, cursorOf, cursorText, ranges } from "../../wire/query.ts";
+import { namePrefix } from "../../wire/values.ts";
+import { change } from "./lease.ts";
 
 export async function resumeState(exchange: Exchange): Promise<Reply> {
   const { id, given } = targetOf(exchange);

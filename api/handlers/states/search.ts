@@ -1,19 +1,19 @@
 /**
  * `GET /state`: lists and counts states.
  */
-import type { Node, StatePage, StateQuery, Tally } from "../../../cluster/node.js";
-import { statuses, type State } from "../../../select/types.js";
-import type { CountsOut } from "../../../protocol/http/responses.js";
-import { definitionPrefix } from "../../../protocol/definitions.js";
-import { namespaceOf } from "../../../protocol/frozen/names.js";
-import type { StateQuery as ServiceQuery } from "../../../runs/requests/service.js";
-import { chunks, freshen, type Exchange, type Reply } from "../../exchange.js";
-import { stateChunks } from "../../wire/responses.js";
-import { listChunks, type Chunk } from "../../wire/json/writer.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { cursorOf, cursorText, filterOf, flagOf, instantOf, labelsOf, limitOf, oneOf } from "../../wire/query.js";
-import { checkedLabels, splitLabel } from "../../wire/traits.js";
-import { namePrefix, pathChan, refuse } from "../../wire/values.js";
+import type { Node, StatePage, StateQuery, Tally } from "../../../cluster/node.ts";
+import { statuses, type State } from "../../../select/types.ts";
+import type { CountsOut } from "../../../protocol/http/responses.ts";
+import { definitionPrefix } from "../../../protocol/definitions.ts";
+import { namespaceOf } from "../../../protocol/frozen/names.ts";
+import type { StateQuery as ServiceQuery } from "../../../runs/requests/service.ts";
+import { chunks, freshen, type Exchange, type Reply } from "../../exchange.ts";
+import { stateChunks } from "../../wire/responses.ts";
+import { listChunks, type Chunk } from "../../wire/json/writer.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { cursorOf, cursorText, filterOf, flagOf, instantOf, labelsOf, limitOf, oneOf } from "../../wire/query.ts";
+import { checkedLabels, splitLabel } from "../../wire/traits.ts";
+import { namePrefix, pathChan, refuse } from "../../wire/values.ts";
 
 const orders = ["id", "oldest", "newest"] as const;
 

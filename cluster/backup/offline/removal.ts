@@ -5,21 +5,21 @@
  * be lost. So the values are deleted only if a restored cluster has replaced it, or if the user names their store. Each
  * stays as long as another backup needs it.
  */
-import type { ObjectStore } from "../../object-store/store.js";
-import type { Key } from "../../../protocol/large-values.js";
-import { keys } from "../../../select/keys.js";
-import type { Meta, Settings } from "../../../select/types.js";
-import { ancestorsOf } from "./contents.js";
-import { ahead, forEachAhead } from "../ahead.js";
-import { readSnapshot } from "../download.js";
-import { BackupError, ignoreBackupError } from "../errors.js";
-import { findAll, findBackup, type Found, type Search } from "../find.js";
-import { BackupFolder } from "../folder.js";
-import { anchorName, backupPrefixes, proofsPrefix, type SnapshotId } from "../names.js";
-import { hasResponse, questionName } from "../presence.js";
-import { deleteAll } from "../retention.js";
-import { decodeRecord } from "../../store/record.js";
-import { listCopies } from "../../values/copies.js";
+import type { ObjectStore } from "../../object-store/store.ts";
+import type { Key } from "../../../protocol/large-values.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Meta, Settings } from "../../../select/types.ts";
+import { ancestorsOf } from "./contents.ts";
+import { ahead, forEachAhead } from "../ahead.ts";
+import { readSnapshot } from "../download.ts";
+import { BackupError, ignoreBackupError } from "../errors.ts";
+import { findAll, findBackup, type Found, type Search } from "../find.ts";
+import { BackupFolder } from "../folder.ts";
+import { anchorName, backupPrefixes, proofsPrefix, type SnapshotId } from "../names.ts";
+import { hasResponse, questionName } from "../presence.ts";
+import { deleteAll } from "../retention.ts";
+import { decodeRecord } from "../../store/record.ts";
+import { listCopies } from "../../values/copies.ts";
 import {
   idOf,
   keyAt,
@@ -29,8 +29,8 @@ import {
   takenPrefixOf,
   valuesPrefixOf,
   type Owner,
-} from "../../values/names.js";
-import { keysOfEntry, keysOfRecord } from "../../values/scan.js";
+} from "../../values/names.ts";
+import { keysOfEntry, keysOfRecord } from "../../values/scan.ts";
 
 export interface Removal extends Search {
   readonly clusterId: string;

@@ -8,20 +8,20 @@
 import { constants, existsSync } from "node:fs";
 import { access, cp, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import type { Index, NodeId, Term } from "../../../raft/types.js";
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import { ownValuesName } from "../../disk/directory.js";
-import { readIdentity, type Identity } from "../../disk/identity.js";
-import { lockDirectory, lockName, type DirectoryLock } from "../../disk/lock.js";
-import { lostAndFound } from "../../disk/owner.js";
-import { scratchPrefix } from "../../disk/scratch.js";
-import { StorageError } from "../../disk/storage-error.js";
-import { SegmentLog } from "../../log/segment-log.js";
-import { firstConfiguration } from "../../members/configuration.js";
-import { Replay, saveArchive } from "./replay.js";
-import { openStore } from "../../snapshots/open-store.js";
-import type { LogStore } from "../../storage.js";
-import type { LevelStore } from "../../store/level-store.js";
+import type { Index, NodeId, Term } from "../../../raft/types.ts";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import { ownValuesName } from "../../disk/directory.ts";
+import { readIdentity, type Identity } from "../../disk/identity.ts";
+import { lockDirectory, lockName, type DirectoryLock } from "../../disk/lock.ts";
+import { lostAndFound } from "../../disk/owner.ts";
+import { scratchPrefix } from "../../disk/scratch.ts";
+import { StorageError } from "../../disk/storage-error.ts";
+import { SegmentLog } from "../../log/segment-log.ts";
+import { firstConfiguration } from "../../members/configuration.ts";
+import { Replay, saveArchive } from "./replay.ts";
+import { openStore } from "../../snapshots/open-store.ts";
+import type { LogStore } from "../../storage.ts";
+import type { LevelStore } from "../../store/level-store.ts";
 
 /** The end of the log. Of several survivors, the one with the highest term, then index, has the most. */
 export interface Rescued {

@@ -1,8 +1,8 @@
 /**
  * Says what an error of the file system means for a store.
  */
-import { hangCode, lostCode } from "../../side-process.js";
-import { HangError, StoreError, type StoreErrorKind } from "../store.js";
+import { hangCode, lostCode } from "../../side-process.ts";
+import { HangError, StoreError, type StoreErrorKind } from "../store.ts";
 
 type Meaning = readonly [kind: StoreErrorKind, text: string];
 

@@ -5,7 +5,7 @@
 import { fsync, type MakeDirectoryOptions } from "node:fs";
 import * as fs from "node:fs/promises";
 import { promisify } from "node:util";
-import { SideProcess, type Target } from "../../side-process.js";
+import { SideProcess, type Target } from "../../side-process.ts";
 
 export interface Files {
   open(path: string, flags: string, mode?: number): Promise<OpenFile>;

@@ -3,13 +3,13 @@
  */
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { badKey, canBeginKey, checkKey } from "../keys.js";
-import type { Download, ObjectStore } from "../store.js";
-import { hasCode, isHang, storeErrorOf } from "./errors.js";
-import { chunkBytesMax, type Files, type OpenFile } from "./files.js";
-import { listFiles, listFolders } from "./listing.js";
-import { isReserved } from "./names.js";
-import { writeDurably, type Place } from "./writing.js";
+import { badKey, canBeginKey, checkKey } from "../keys.ts";
+import type { Download, ObjectStore } from "../store.ts";
+import { hasCode, isHang, storeErrorOf } from "./errors.ts";
+import { chunkBytesMax, type Files, type OpenFile } from "./files.ts";
+import { listFiles, listFolders } from "./listing.ts";
+import { isReserved } from "./names.ts";
+import { writeDurably, type Place } from "./writing.ts";
 
 export interface Folder {
   /** An absolute path, which need not exist. */

@@ -2,11 +2,11 @@
  * Lists files in the order of their keys. It reads one folder at a time, and only folders that can have a wanted key.
  */
 import { join } from "node:path";
-import { isInRange, reachesRange, type Range } from "../keys.js";
-import type { Listed } from "../store.js";
-import { hasCode, isHang } from "./errors.js";
-import type { Entry, Files, Stats } from "./files.js";
-import { isReserved, isTemporary } from "./names.js";
+import { isInRange, reachesRange, type Range } from "../keys.ts";
+import type { Listed } from "../store.ts";
+import { hasCode, isHang } from "./errors.ts";
+import type { Entry, Files, Stats } from "./files.ts";
+import { isReserved, isTemporary } from "./names.ts";
 
 /** An older temporary file was left by a process that died in a put. */
 const temporaryAgeMsMax = 3_600_000;

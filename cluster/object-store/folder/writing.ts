@@ -2,9 +2,9 @@
  * Writes a file so that it is whole or absent after a crash: a temporary file, fsync, rename, and fsync of the folders.
  */
 import { dirname, join } from "node:path";
-import { hasCode, isHang } from "./errors.js";
-import { chunkBytesMax, type Files, type OpenFile } from "./files.js";
-import { temporaryName } from "./names.js";
+import { hasCode, isHang } from "./errors.ts";
+import { chunkBytesMax, type Files, type OpenFile } from "./files.ts";
+import { temporaryName } from "./names.ts";
 
 /** A delete may remove an empty folder just after a put has made it. The put then makes it again. */
 const folderAttemptsMax = 100;

@@ -3,8 +3,8 @@
  *
  * No message repeats a wrong URL, because a user may have put a secret into it.
  */
-import { flawOf } from "../keys.js";
-import { StoreError } from "../store.js";
+import { flawOf } from "../keys.ts";
+import { StoreError } from "../store.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

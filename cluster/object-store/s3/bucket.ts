@@ -2,12 +2,12 @@
  * A prefix in a bucket of S3 as a store: PutObject, GetObject, ListObjectsV2 and DeleteObject.
  */
 import { Readable } from "node:stream";
-import { checkKey } from "../keys.js";
-import type { Download, ObjectStore } from "../store.js";
-import type { Address, Environment } from "./address.js";
-import type { Caller, Limits, Send } from "./caller.js";
-import type { Incoming } from "./exchange.js";
-import { listFolders, listObjects, sizeInList } from "./listing.js";
+import { checkKey } from "../keys.ts";
+import type { Download, ObjectStore } from "../store.ts";
+import type { Address, Environment } from "./address.ts";
+import type { Caller, Limits, Send } from "./caller.ts";
+import type { Incoming } from "./exchange.ts";
+import { listFolders, listObjects, sizeInList } from "./listing.ts";
 
 const nothing = { value: undefined };
 
@@ -16,7 +16,7 @@ export function openBucket(address: Address, env: Environment, limits: Partial<L
   // The first call loads the code for HTTP and signatures, so that a program starts without it.
   let caller: Promise<Caller> | undefined;
   const send: Send = async (call) => {
-    caller ??= import("./caller.js").then(({ Caller }) => new Caller(address, env, limits));
+    caller ??= import("./caller.ts").then(({ Caller }) => new Caller(address, env, limits));
     return (await caller).call(call);
   };
   const about = (verb: string, key: string) => {

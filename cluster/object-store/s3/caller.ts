@@ -2,14 +2,14 @@
  * Makes a call to S3: signs and sends it, and repeats it while that can help. All calls of a store are idempotent.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { backoffMsOf, retryLimits, type RetryLimits } from "../retries.js";
-import { HangError, StoreError, type Upload } from "../store.js";
-import { requestUrl, type Address, type Environment } from "./address.js";
-import { credentialSource, type Credentials, type CredentialSource } from "./credentials.js";
-import { exchange, type ExchangeLimits, type Incoming, type Outgoing } from "./exchange.js";
-import { errorCodeOf, failureOfConnection, failureOfContent, failureOfResponse, type Failure } from "./failures.js";
-import { contentHeaders, sign, streamHeaders } from "./signing.js";
-import { receiveStream, sendStream } from "./streaming.js";
+import { backoffMsOf, retryLimits, type RetryLimits } from "../retries.ts";
+import { HangError, StoreError, type Upload } from "../store.ts";
+import { requestUrl, type Address, type Environment } from "./address.ts";
+import { credentialSource, type Credentials, type CredentialSource } from "./credentials.ts";
+import { exchange, type ExchangeLimits, type Incoming, type Outgoing } from "./exchange.ts";
+import { errorCodeOf, failureOfConnection, failureOfContent, failureOfResponse, type Failure } from "./failures.ts";
+import { contentHeaders, sign, streamHeaders } from "./signing.ts";
+import { receiveStream, sendStream } from "./streaming.ts";
 
 export interface Limits extends ExchangeLimits, RetryLimits {
   readonly credentialsMsMax: number;

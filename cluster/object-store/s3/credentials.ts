@@ -1,8 +1,8 @@
 /**
  * Finds the credentials for S3: keys in variables, or else a role or a profile through the optional package of AWS.
  */
-import { StoreError } from "../store.js";
-import type { Environment } from "./address.js";
+import { StoreError } from "../store.ts";
+import type { Environment } from "./address.ts";
 
 export interface Credentials {
   readonly accessKeyId: string;

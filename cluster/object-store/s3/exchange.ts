@@ -6,7 +6,7 @@
  */
 import * as http from "node:http";
 import * as https from "node:https";
-import { lookUp } from "../../lookup.js";
+import { lookUp } from "../../lookup.ts";
 
 export interface Outgoing {
   readonly method: string;

@@ -3,10 +3,10 @@
  *
  * Source: the list of error codes in the API reference of Amazon S3. Other servers add a few codes of their own.
  */
-import type { StoreErrorKind } from "../store.js";
-import { isRegion } from "./address.js";
-import type { Incoming } from "./exchange.js";
-import { textOf } from "./xml.js";
+import type { StoreErrorKind } from "../store.ts";
+import { isRegion } from "./address.ts";
+import type { Incoming } from "./exchange.ts";
+import { textOf } from "./xml.ts";
 
 export interface Failure {
   readonly kind: StoreErrorKind;

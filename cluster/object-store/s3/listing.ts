@@ -4,12 +4,12 @@
  * Each key is checked against the range, because the caller may delete what is listed. SeaweedFS ignores the prefix if
  * `start-after` is outside of it.
  */
-import { canBeginKey, compareKeys, flawOf, isInRange, reachesRange, type Range } from "../keys.js";
-import { StoreError, type CallOptions, type Listed, type ListOptions } from "../store.js";
-import type { Address } from "./address.js";
-import type { Send } from "./caller.js";
-import type { Incoming } from "./exchange.js";
-import { parsePage, type Page } from "./xml.js";
+import { canBeginKey, compareKeys, flawOf, isInRange, reachesRange, type Range } from "../keys.ts";
+import { StoreError, type CallOptions, type Listed, type ListOptions } from "../store.ts";
+import type { Address } from "./address.ts";
+import type { Send } from "./caller.ts";
+import type { Incoming } from "./exchange.ts";
+import { parsePage, type Page } from "./xml.ts";
 
 export async function* listObjects(
   send: Send,

@@ -5,8 +5,8 @@
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
-import type { Credentials } from "./credentials.js";
-import type { Outgoing } from "./exchange.js";
+import type { Credentials } from "./credentials.ts";
+import type { Outgoing } from "./exchange.ts";
 
 /** A node must respond to its peers while it hashes a large object, so it hashes only this many bytes at a time. */
 const bytesPerTurnMax = 1024 * 1024;

@@ -4,9 +4,9 @@
  */
 import { once } from "node:events";
 import type { ClientRequest, IncomingMessage } from "node:http";
-import type { Upload } from "../store.js";
-import { continueMsMax, errorWithCode, readWhole, requestOf } from "./exchange.js";
-import type { ExchangeLimits, Incoming, Outgoing } from "./exchange.js";
+import type { Upload } from "../store.ts";
+import { continueMsMax, errorWithCode, readWhole, requestOf } from "./exchange.ts";
+import type { ExchangeLimits, Incoming, Outgoing } from "./exchange.ts";
 
 /** The request asks before it sends, so that a refusal leaves the chunks unread. @throws as `exchange` */
 export async function sendStream(

@@ -1,7 +1,7 @@
 /**
  * Reads the XML of S3: errors and lists. Both are flat, and no element contains one of the same name.
  */
-import type { Listed } from "../store.js";
+import type { Listed } from "../store.ts";
 
 export interface Page {
   readonly objects: readonly Listed[];

@@ -2,14 +2,14 @@
  * Proposes the deadlines of one kind when they are due, in the order of time and with turns between namespaces. With
  * nothing due, nothing is proposed: an idle cluster writes nothing.
  */
-import { dueOf } from "../../../select/keys.js";
-import type { Command } from "../../../select/command.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import type { Cancel, Time } from "../../environment.js";
-import { failpoint } from "../../failpoint.js";
-import type { Committed } from "../../node.js";
-import { Deadlines, type DeadlinesOptions } from "./deadlines.js";
-import type { Armed } from "./due-deadlines.js";
+import { dueOf } from "../../../select/keys.ts";
+import type { Command } from "../../../select/command.ts";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import type { Cancel, Time } from "../../environment.ts";
+import { failpoint } from "../../failpoint.ts";
+import type { Committed } from "../../node.ts";
+import { Deadlines, type DeadlinesOptions } from "./deadlines.ts";
+import type { Armed } from "./due-deadlines.ts";
 
 export interface ExpiryOptions extends Omit<DeadlinesOptions, "onRead"> {
   /** Proposes under the term in which the deadlines were found, and no other. */

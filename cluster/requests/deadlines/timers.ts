@@ -5,18 +5,18 @@
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
  */
-import { sparingDebts } from "../../../migrations/debts.js";
-import type { Command } from "../../../select/command.js";
-import { readHolds } from "../../../select/leases/holds.js";
-import { latestMs } from "../../../select/timers/expire.js";
-import { dueOf, keys } from "../../../select/keys.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import type { Meta } from "../../../select/types.js";
-import { systemTime, type Time } from "../../environment.js";
-import type { Committed } from "../../node.js";
-import type { Store } from "../../storage.js";
-import type { DeadlinesOptions } from "./deadlines.js";
-import { expireMax, Expiry } from "./expiry.js";
+import { sparingDebts } from "../../../migrations/debts.ts";
+import type { Command } from "../../../select/command.ts";
+import { readHolds } from "../../../select/leases/holds.ts";
+import { latestMs } from "../../../select/timers/expire.ts";
+import { dueOf, keys } from "../../../select/keys.ts";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import type { Meta } from "../../../select/types.ts";
+import { systemTime, type Time } from "../../environment.ts";
+import type { Committed } from "../../node.ts";
+import type { Store } from "../../storage.ts";
+import type { DeadlinesOptions } from "./deadlines.ts";
+import { expireMax, Expiry } from "./expiry.ts";
 
 export interface TimersOptions {
   readonly store: Pick<Store, "range" | "get">;

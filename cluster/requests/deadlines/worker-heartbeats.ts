@@ -5,12 +5,12 @@
  * a second time.
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import { covers, senderOf, type WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
-import type { Command } from "../../../select/command.js";
-import { BySender } from "../../inspect/senders.js";
-import type { Time } from "../../environment.js";
-import { search, type Readable } from "../search.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { covers, senderOf, type WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.ts";
+import type { Command } from "../../../select/command.ts";
+import { BySender } from "../../inspect/senders.ts";
+import type { Time } from "../../environment.ts";
+import { search, type Readable } from "../search.ts";
 
 export interface WorkerHeartbeatsOptions {
   readonly store: Readable;

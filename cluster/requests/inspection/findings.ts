@@ -2,24 +2,24 @@
  * One page of `GET /findings`: it walks through several lists of suspects, and gives each a share of the page.
  * cluster/inspect/ decides what each record is.
  */
-import type { FindingOut, FindingsOut } from "../../../protocol/http/inspection.js";
-import { keeperLabel, markLabel } from "../../../protocol/labels.js";
-import type { WorkerOut } from "../../../protocol/http/runs.js";
-import { findInChan, findInState, isInDeadlock, type Survey } from "../../inspect/findings.js";
-import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from "../../inspect/problems.js";
-import { undeliveredOf } from "../../inspect/signals.js";
-import { returnedOf, unreadOf } from "../../inspect/values.js";
-import { typeFor } from "../../inspect/workers.js";
-import { inboxPrefix } from "../../../protocol/names.js";
-import { keys } from "../../../select/keys.js";
-import { isEnded } from "../../../select/states/draft.js";
-import { unreadLabel } from "../../../select/rows.js";
-import type { Chan, State } from "../../../select/types.js";
-import type { StateQuery } from "../../node.js";
-import { limitsWithQueues, stoppedOf } from "./limit-use.js";
-import { examinedMax, type Pacer } from "./pacer.js";
-import { countTypes, search, searchChans, type Readable } from "../search.js";
-import { findStuck } from "./stuck.js";
+import type { FindingOut, FindingsOut } from "../../../protocol/http/inspection.ts";
+import { keeperLabel, markLabel } from "../../../protocol/labels.ts";
+import type { WorkerOut } from "../../../protocol/http/runs.ts";
+import { findInChan, findInState, isInDeadlock, type Survey } from "../../inspect/findings.ts";
+import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from "../../inspect/problems.ts";
+import { undeliveredOf } from "../../inspect/signals.ts";
+import { returnedOf, unreadOf } from "../../inspect/values.ts";
+import { typeFor } from "../../inspect/workers.ts";
+import { inboxPrefix } from "../../../protocol/names.ts";
+import { keys } from "../../../select/keys.ts";
+import { isEnded } from "../../../select/states/draft.ts";
+import { unreadLabel } from "../../../select/rows.ts";
+import type { Chan, State } from "../../../select/types.ts";
+import type { StateQuery } from "../../node.ts";
+import { limitsWithQueues, stoppedOf } from "./limit-use.ts";
+import { examinedMax, type Pacer } from "./pacer.ts";
+import { countTypes, search, searchChans, type Readable } from "../search.ts";
+import { findStuck } from "./stuck.ts";
 
 /**
  * The lists in the order of the cursor. A new list goes at the end, because other nodes may know only the first ones.

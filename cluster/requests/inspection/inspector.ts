@@ -2,8 +2,8 @@
  * Serves the questions of docs/reference/problems.md from this node's records. cluster/inspect/ decides what to say, and
  * this file reads the pages for it.
  */
-import { unlistedLimits } from "../../../migrations/limits.js";
-import { SlctError } from "../../../protocol/errors.js";
+import { unlistedLimits } from "../../../migrations/limits.ts";
+import { SlctError } from "../../../protocol/errors.ts";
 import type {
   FindingsOut,
   GroupOut,
@@ -13,37 +13,37 @@ import type {
   TimersOut,
   WaitOut,
   WhyOut,
-} from "../../../protocol/http/inspection.js";
-import type { WorkerOut } from "../../../protocol/http/runs.js";
-import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
-import { traitOut } from "../../../protocol/limits.js";
-import { placesMax } from "../../../runs/views/waiting.js";
-import type { Command } from "../../../select/command.js";
-import { compareKeys, dueOf, keys } from "../../../select/keys.js";
-import { limitsKey } from "../../../select/limits/lists.js";
-import type { Applied } from "../../../select/outcome.js";
-import { nameOf } from "../../../select/states/history.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import { plainRequest, type Meta, type State } from "../../../select/types.js";
-import type { Time } from "../../environment.js";
-import { trafficOf, valuesOf, waitersOf } from "../../inspect/channel.js";
-import { addToGroups } from "../../inspect/findings.js";
-import { existing } from "../../inspect/partners.js";
-import { Reader } from "../../inspect/reader.js";
-import { historyOf, whyOf } from "../../inspect/state.js";
-import { claimRows, rowsAhead } from "../../inspect/takes.js";
-import { Traffic } from "../../inspect/traffic.js";
-import { Workers } from "../../inspect/workers.js";
-import type { Freshness, Inspection, Question, Reading } from "../../node.js";
-import { unpacked } from "../journal-packing.js";
-import { rangeOfNames, scan, type NameQuery } from "../scan.js";
-import { listNamespaces, search, type Readable } from "../search.js";
-import { Census } from "./census.js";
-import { Findings } from "./findings.js";
-import { listDefaults, useOf } from "./limit-use.js";
-import { examinedMax, Pacer } from "./pacer.js";
-import { Roster } from "./roster.js";
-import { findStuck } from "./stuck.js";
+} from "../../../protocol/http/inspection.ts";
+import type { WorkerOut } from "../../../protocol/http/runs.ts";
+import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.ts";
+import { traitOut } from "../../../protocol/limits.ts";
+import { placesMax } from "../../../runs/views/waiting.ts";
+import type { Command } from "../../../select/command.ts";
+import { compareKeys, dueOf, keys } from "../../../select/keys.ts";
+import { limitsKey } from "../../../select/limits/lists.ts";
+import type { Applied } from "../../../select/outcome.ts";
+import { nameOf } from "../../../select/states/history.ts";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import { plainRequest, type Meta, type State } from "../../../select/types.ts";
+import type { Time } from "../../environment.ts";
+import { trafficOf, valuesOf, waitersOf } from "../../inspect/channel.ts";
+import { addToGroups } from "../../inspect/findings.ts";
+import { existing } from "../../inspect/partners.ts";
+import { Reader } from "../../inspect/reader.ts";
+import { historyOf, whyOf } from "../../inspect/state.ts";
+import { claimRows, rowsAhead } from "../../inspect/takes.ts";
+import { Traffic } from "../../inspect/traffic.ts";
+import { Workers } from "../../inspect/workers.ts";
+import type { Freshness, Inspection, Question, Reading } from "../../node.ts";
+import { unpacked } from "../journal-packing.ts";
+import { rangeOfNames, scan, type NameQuery } from "../scan.ts";
+import { listNamespaces, search, type Readable } from "../search.ts";
+import { Census } from "./census.ts";
+import { Findings } from "./findings.ts";
+import { listDefaults, useOf } from "./limit-use.ts";
+import { examinedMax, Pacer } from "./pacer.ts";
+import { Roster } from "./roster.ts";
+import { findStuck } from "./stuck.ts";
 
 /** The most questions that are served at the same time. */
 const runningMax = 64;

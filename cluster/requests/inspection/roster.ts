@@ -2,16 +2,16 @@
  * Lists workers and queues. cluster/inspect/workers.ts remembers the workers; this file adds what the records say, and counts
  * the runs of each type with the search index.
  */
-import { prefixOf } from "../../../protocol/names.js";
-import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../../protocol/http/runs.js";
-import type { Reader } from "../../inspect/reader.js";
-import { sinceOf } from "../../inspect/state.js";
-import { typeFor, type Workers } from "../../inspect/workers.js";
-import { keys } from "../../../select/keys.js";
-import type { Demand } from "../../../select/types.js";
-import type { Question } from "../../node.js";
-import { scan } from "../scan.js";
-import { countTypes, search, type Readable } from "../search.js";
+import { prefixOf } from "../../../protocol/names.ts";
+import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../../protocol/http/runs.ts";
+import type { Reader } from "../../inspect/reader.ts";
+import { sinceOf } from "../../inspect/state.ts";
+import { typeFor, type Workers } from "../../inspect/workers.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Demand } from "../../../select/types.ts";
+import type { Question } from "../../node.ts";
+import { scan } from "../scan.ts";
+import { countTypes, search, type Readable } from "../search.ts";
 
 /** The most workers or queues in one response. */
 export const listedMax = 1000;

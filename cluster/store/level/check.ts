@@ -13,10 +13,10 @@
  */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { damaged, readErrorOf } from "../../disk/storage-error.js";
-import { blockBytes, fragmentHeaderBytes, fragmentTypes, intactLength, isTable } from "./format.js";
-import { Manifest } from "./manifest.js";
-import { checkTable } from "./table-check.js";
+import { damaged, readErrorOf } from "../../disk/storage-error.ts";
+import { blockBytes, fragmentHeaderBytes, fragmentTypes, intactLength, isTable } from "./format.ts";
+import { Manifest } from "./manifest.ts";
+import { checkTable } from "./table-check.ts";
 
 /**
  * @param options `whole`: read and check also the records in the tables

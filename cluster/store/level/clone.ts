@@ -11,11 +11,11 @@
 import { copyFile, link, mkdir, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { move } from "../../disk/directory.js";
-import { isMissing, StorageError } from "../../disk/storage-error.js";
-import { isTable } from "./format.js";
-import type { Manifest } from "./manifest.js";
-import { restFor } from "../range.js";
+import { move } from "../../disk/directory.ts";
+import { isMissing, StorageError } from "../../disk/storage-error.ts";
+import { isTable } from "./format.ts";
+import type { Manifest } from "./manifest.ts";
+import { restFor } from "../range.ts";
 
 /** LevelDB changes its list of files a few times a second at most, and an attempt takes a tenth of a second. */
 const attemptsMax = 100;

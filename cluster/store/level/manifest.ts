@@ -10,8 +10,8 @@
  */
 import { open, readFile, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import { damaged, readErrorOf } from "../../disk/storage-error.js";
-import { blockBytes, checksumOf, fragmentHeaderBytes, fragmentTypes, intactLength, NumberReader } from "./format.js";
+import { damaged, readErrorOf } from "../../disk/storage-error.ts";
+import { blockBytes, checksumOf, fragmentHeaderBytes, fragmentTypes, intactLength, NumberReader } from "./format.ts";
 
 /** An edit of the list is a sequence of entries: a tag, then these fields. */
 const fieldsOf: Readonly<Record<number, readonly ("number" | "bytes")[]>> = {

@@ -2,7 +2,7 @@
  * Uncompresses a block that LevelDB compressed with Snappy.
  * Source: format_description.txt of Snappy.
  */
-import { NumberReader } from "./format.js";
+import { NumberReader } from "./format.ts";
 
 /** @param compressed bytes whose checksum was verified */
 export function uncompress(compressed: Buffer): Buffer {

@@ -7,9 +7,9 @@
  * Source: doc/table_format.md of LevelDB.
  */
 import { open } from "node:fs/promises";
-import { damaged, readErrorOf } from "../../disk/storage-error.js";
-import { checksumOf, NumberReader } from "./format.js";
-import { uncompress } from "./snappy.js";
+import { damaged, readErrorOf } from "../../disk/storage-error.ts";
+import { checksumOf, NumberReader } from "./format.ts";
+import { uncompress } from "./snappy.ts";
 
 const footerBytes = 48;
 const magic = 0xdb4775248b80fb57n;

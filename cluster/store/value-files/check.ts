@@ -2,11 +2,11 @@
  * Checks a value file from its start to its end. That is many times faster than to follow each pointer into it.
  */
 import { performance } from "node:perf_hooks";
-import { StorageError } from "../../disk/storage-error.js";
-import { restFor, type ScanOptions } from "../range.js";
-import { checkRecord } from "../record.js";
-import type { Account, ValueFiles } from "./value-files.js";
-import type { FoundRecord } from "./reader.js";
+import { StorageError } from "../../disk/storage-error.ts";
+import { restFor, type ScanOptions } from "../range.ts";
+import { checkRecord } from "../record.ts";
+import type { Account, ValueFiles } from "./value-files.ts";
+import type { FoundRecord } from "./reader.ts";
 
 /** @returns false if any record is not what was stored, even a dead one. A check that `signal` ends finds nothing */
 export async function isIntact(values: ValueFiles, account: Account, options: ScanOptions): Promise<boolean> {

@@ -7,13 +7,13 @@
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { damaged } from "../../disk/storage-error.js";
-import type { Batch } from "../level/level.js";
-import type { LevelRecords } from "../level-records.js";
-import type { Overlay } from "../overlay.js";
-import { checkRecord, encodePointer } from "../record.js";
-import type { Account } from "./value-files.js";
-import type { FoundRecord } from "./reader.js";
+import { damaged } from "../../disk/storage-error.ts";
+import type { Batch } from "../level/level.ts";
+import type { LevelRecords } from "../level-records.ts";
+import type { Overlay } from "../overlay.ts";
+import { checkRecord, encodePointer } from "../record.ts";
+import type { Account } from "./value-files.ts";
+import type { FoundRecord } from "./reader.ts";
 
 /** Each flush scans twice as many bytes as became dead with it, within these bounds. So the collector keeps up. */
 const scannedMin = 2 * 1024 * 1024;

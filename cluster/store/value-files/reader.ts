@@ -7,7 +7,7 @@
 import { closeSync, openSync, read, readSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { isMissing, readErrorOf, StorageError } from "../../disk/storage-error.js";
+import { isMissing, readErrorOf, StorageError } from "../../disk/storage-error.ts";
 
 /** Where a record is in the value files. */
 export interface ValuePosition {

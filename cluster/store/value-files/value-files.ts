@@ -13,12 +13,12 @@ import { closeSync, fdatasync, openSync, statSync } from "node:fs";
 import { readdir, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { makeDirectory, syncDirectory } from "../../disk/directory.js";
-import { writeAll } from "../../disk/write.js";
-import { failpoint } from "../../failpoint.js";
-import { StorageError } from "../../disk/storage-error.js";
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import { frameBytes, frameHead, ValueReader, valueFileName, type ValuePosition } from "./reader.js";
+import { makeDirectory, syncDirectory } from "../../disk/directory.ts";
+import { writeAll } from "../../disk/write.ts";
+import { failpoint } from "../../failpoint.ts";
+import { StorageError } from "../../disk/storage-error.ts";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import { frameBytes, frameHead, ValueReader, valueFileName, type ValuePosition } from "./reader.ts";
 
 /** The size of a file, and how much of it is dead, which means that nothing points to it. */
 export interface Account {

@@ -2,8 +2,8 @@
  * Each run notes how the runs above it were started. A repair can then tell that the run is below the repaired one, even
  * if a run between them has been deleted or has kept only its result.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { RunNotes } from "../run.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { RunNotes } from "../run.ts";
 
 /** How a run was started. */
 export interface Origin extends Pick<RunNotes, "inLoop"> {

@@ -5,8 +5,8 @@
  * and a fork keeps its records when its original is repaired, restarted or deleted. The records have no data of the
  * code, so no codec covers them. Their IDs have no namespace.
  */
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { pauseReason } from "../pauses.js";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { pauseReason } from "../pauses.ts";
 
 /** A value in the channel `~forks` of an original. */
 export interface ForkRecord {

@@ -11,8 +11,8 @@
  *
  * Another input does not prove other work, because it may only have another time or another order of its fields.
  */
-import { readAs } from "../format.js";
-import type { JournalEntry, KeyOwner, RunningData } from "../run.js";
+import { readAs } from "../format.ts";
+import type { JournalEntry, KeyOwner, RunningData } from "../run.ts";
 
 /** A step, or the start of a child. */
 export interface Work extends Omit<KeyOwner, "isAfterInterruption" | "isAfterBug" | "laterBugs"> {

@@ -5,12 +5,12 @@
  * Each failed compensation leaves a mark in the journal. The retry removes the failure and flags the mark, and a worker
  * then replays up to that mark and continues the compensation.
  */
-import { mayOweUnmarked, unmarkedFailures } from "../../../migrations/runs/compensations.js";
-import { errorOf, readAs, closedChannelOf, sharedLength } from "../format.js";
-import { parseLabel } from "../operation.js";
-import type { Rollback } from "./rollback.js";
-import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "../run.js";
-import type { RunningData, WrittenError } from "../run.js";
+import { mayOweUnmarked, unmarkedFailures } from "../../../migrations/runs/compensations.ts";
+import { errorOf, readAs, closedChannelOf, sharedLength } from "../format.ts";
+import { parseLabel } from "../operation.ts";
+import type { Rollback } from "./rollback.ts";
+import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "../run.ts";
+import type { RunningData, WrittenError } from "../run.ts";
 
 /** The entry for a compensation that has failed. */
 export type OwedMark = JournalEntry & {

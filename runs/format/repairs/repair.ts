@@ -5,10 +5,10 @@
  * be part of the data or the journal: a worker that holds the run would overwrite it, a reset would cut it, and a node
  * could not add to it behind a codec.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { WrittenError } from "../run.js";
-import type { RecordOut } from "../../../protocol/http/runs.js";
-import type { Completion } from "../run.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { WrittenError } from "../run.ts";
+import type { RecordOut } from "../../../protocol/http/runs.ts";
+import type { Completion } from "../run.ts";
 
 /** A change that an operator has made to a run. */
 export interface Repair {

@@ -1,5 +1,5 @@
 /** The type that says what a repair keeps of a journal, and what it removes. */
-import type { JournalEntry, RunningData } from "../run.js";
+import type { JournalEntry, RunningData } from "../run.ts";
 
 export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is unchanged up to this position. */

@@ -5,7 +5,7 @@
  * stored as a {@link HistoryLink}, and its code gets the messages. Each entry names the one before it, so the entries
  * of a turn that has never started do no harm.
  */
-import type { Json } from "../../../protocol/http/responses.js";
+import type { Json } from "../../../protocol/http/responses.ts";
 
 /** A link stands for all messages of a chat up to one entry. */
 export type HistoryLink = {

@@ -1,5 +1,5 @@
 /** Short forms of strings and errors, for lists and for data that is stored again and again. */
-import type { WrittenError } from "../run.js";
+import type { WrittenError } from "../run.ts";
 
 /** {@link shortError} keeps this many characters of a message. */
 const shortLengthMax = 200;

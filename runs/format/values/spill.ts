@@ -5,8 +5,8 @@
  * value, and each later entry has a change. All other code reads these entries as marks that
  * the code never asks for.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { JournalEntry, Path, RunningData } from "../run.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { JournalEntry, Path, RunningData } from "../run.ts";
 
 /** The key of the input. The value of a loop has its operation as its key. */
 export const inputKey = "input";

@@ -1,10 +1,10 @@
 /**
  * Builds the summary that a timeline shows in place of the result of a step. The entry stores only paths into that result.
  */
-import { plainView } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { isOpaque } from "../../../protocol/large-values.js";
-import type { Path, StepSummary } from "../run.js";
+import { plainView } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { isOpaque } from "../../../protocol/large-values.ts";
+import type { Path, StepSummary } from "../run.ts";
 
 /** The parts of a summary may have this many times the size of the result. So a small entry cannot make a huge response. */
 export const summaryCopiesMax = 4;

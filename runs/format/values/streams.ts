@@ -5,9 +5,9 @@
  * offset of the first one. Most writes of a batch leave `Data` as it is, so the channels have the true length of a
  * stream.
  */
-import { withDateForms } from "../../../migrations/runs/values.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { isEnvelope, type Batch, type Envelope, type Publisher } from "../run.js";
+import { withDateForms } from "../../../migrations/runs/values.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { isEnvelope, type Batch, type Envelope, type Publisher } from "../run.ts";
 
 /** A value of a stream. */
 export interface StreamValueOut {

@@ -3,10 +3,10 @@
  *
  * A trace tells how a program is built. It is for people who may read the run, so code that passes an error on to others removes it.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { WrittenError } from "../run.js";
-import type { ErrorOut, RunOut } from "../../../protocol/http/runs.js";
-import { shortened } from "./shorten.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { WrittenError } from "../run.ts";
+import type { ErrorOut, RunOut } from "../../../protocol/http/runs.ts";
+import { shortened } from "./shorten.ts";
 
 export type Trace = Pick<WrittenError, "class" | "frames">;
 

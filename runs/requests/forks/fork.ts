@@ -1,36 +1,36 @@
 /**
  * Makes a new run that has the beginning of another one's journal. runs/rules/rewind/fork.ts decides what it gets.
  */
-import { endOf } from "../../format/end.js";
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { factsOf, writeRun } from "../../format/format.js";
-import { namespaceOf } from "../../../protocol/frozen/names.js";
-import { typeOf } from "../../../protocol/names.js";
-import { unfinishedRepairWarning, type ChildNotes } from "../../rules/rewind/dry-run.js";
-import { forkedData, forkWarnings, renamed } from "../../rules/rewind/fork.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import { risksOf, type Risk } from "../../rules/rewind/risks.js";
-import type { Gaps, JournalEntry, RunningData, StoredData } from "../../format/run.js";
-import { withoutMark } from "../../../protocol/labels.js";
-import type { BriefOut, RetryOut } from "../../../protocol/http/runs.js";
-import { firstState } from "../../format/start.js";
-import type { RunView } from "../../views/summary.js";
-import { requestIdFor } from "../change.js";
-import { originalsOf, recordFork } from "./records.js";
-import { checkLibraryRun } from "../repairs/library-runs.js";
-import { originals, storedLength } from "../repairs/outline.js";
-import { planCheckOf } from "../repairs/plans.js";
-import { inGroups, repairOut } from "../repairs/repair.js";
-import { childrenBeforeMs, keptChildren, type KeptChild } from "../rewind/children/children.js";
-import { droppedChildren, lookAtDropped, noChildren, risksOfChildren } from "../rewind/children/dropped.js";
-import { checkLastTurn } from "../rewind/later-turns.js";
-import { planRewind, sketchRewind } from "../rewind/plan.js";
-import { addReport, addRun, effectsOf, newReport, warn, type Report } from "../rewind/report.js";
-import { reportDescendants } from "../rewind/children/reused.js";
-import { refusingRisks } from "../rewind/refused-risks.js";
-import { checkOriginals, checkRisks } from "../rewind/rewind.js";
-import type { StateApi } from "../service.js";
-import { checkId, taken } from "../starts/start.js";
+import { endOf } from "../../format/end.ts";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { factsOf, writeRun } from "../../format/format.ts";
+import { namespaceOf } from "../../../protocol/frozen/names.ts";
+import { typeOf } from "../../../protocol/names.ts";
+import { unfinishedRepairWarning, type ChildNotes } from "../../rules/rewind/dry-run.ts";
+import { forkedData, forkWarnings, renamed } from "../../rules/rewind/fork.ts";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import { risksOf, type Risk } from "../../rules/rewind/risks.ts";
+import type { Gaps, JournalEntry, RunningData, StoredData } from "../../format/run.ts";
+import { withoutMark } from "../../../protocol/labels.ts";
+import type { BriefOut, RetryOut } from "../../../protocol/http/runs.ts";
+import { firstState } from "../../format/start.ts";
+import type { RunView } from "../../views/summary.ts";
+import { requestIdFor } from "../change.ts";
+import { originalsOf, recordFork } from "./records.ts";
+import { checkLibraryRun } from "../repairs/library-runs.ts";
+import { originals, storedLength } from "../repairs/outline.ts";
+import { planCheckOf } from "../repairs/plans.ts";
+import { inGroups, repairOut } from "../repairs/repair.ts";
+import { childrenBeforeMs, keptChildren, type KeptChild } from "../rewind/children/children.ts";
+import { droppedChildren, lookAtDropped, noChildren, risksOfChildren } from "../rewind/children/dropped.ts";
+import { checkLastTurn } from "../rewind/later-turns.ts";
+import { planRewind, sketchRewind } from "../rewind/plan.ts";
+import { addReport, addRun, effectsOf, newReport, warn, type Report } from "../rewind/report.ts";
+import { reportDescendants } from "../rewind/children/reused.ts";
+import { refusingRisks } from "../rewind/refused-risks.ts";
+import { checkOriginals, checkRisks } from "../rewind/rewind.ts";
+import type { StateApi } from "../service.ts";
+import { checkId, taken } from "../starts/start.ts";
 import {
   create,
   checkChange,
@@ -41,7 +41,7 @@ import {
   loadRun,
   ignoring,
   withRun,
-} from "../states.js";
+} from "../states.ts";
 
 export interface ForkOptions {
   /** The ID of the new run, or only its key. Default: a random key. */

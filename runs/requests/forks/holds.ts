@@ -5,21 +5,21 @@
  * A run tells the others before its first compensation has an effect, and a fork asks before each of its own effects.
  * So a refund can overtake only a step that the fork has already been allowed to begin.
  */
-import { errorOf } from "../../format/format.js";
-import { seedMark, type Hold, type Reversal } from "../../format/repairs/forks.js";
-import type { RunningData } from "../../format/run.js";
-import { holdBeforeCompensating, holdBeforeWork, reversalByEnd } from "../../rules/fork-holds.js";
-import type { Member, Notices, SharedChild } from "../../rules/fork-holds.js";
-import { endedIn, isFoundAgain } from "../../rules/rewind/children.js";
-import { behindCompensation } from "../../rules/rewind/rewind.js";
-import { copiedLength } from "../../rules/rewind/risks.js";
-import type { RunView } from "../../views/summary.js";
-import { inGroups } from "../repairs/repair.js";
-import { journalOf } from "../rewind/children/children.js";
-import { loadOther } from "../rewind/children/descendants.js";
-import type { StateApi } from "../service.js";
-import { ignoring, withRun } from "../states.js";
-import { forksOf, noticesOf, originalsOf, recordReversal } from "./records.js";
+import { errorOf } from "../../format/format.ts";
+import { seedMark, type Hold, type Reversal } from "../../format/repairs/forks.ts";
+import type { RunningData } from "../../format/run.ts";
+import { holdBeforeCompensating, holdBeforeWork, reversalByEnd } from "../../rules/fork-holds.ts";
+import type { Member, Notices, SharedChild } from "../../rules/fork-holds.ts";
+import { endedIn, isFoundAgain } from "../../rules/rewind/children.ts";
+import { behindCompensation } from "../../rules/rewind/rewind.ts";
+import { copiedLength } from "../../rules/rewind/risks.ts";
+import type { RunView } from "../../views/summary.ts";
+import { inGroups } from "../repairs/repair.ts";
+import { journalOf } from "../rewind/children/children.ts";
+import { loadOther } from "../rewind/children/descendants.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring, withRun } from "../states.ts";
+import { forksOf, noticesOf, originalsOf, recordReversal } from "./records.ts";
 
 /** @param readsOriginals also looks for a reversal that nobody has told the fork of, which takes a read for each original */
 export async function holdOfWork(service: StateApi, fork: Member, readsOriginals: boolean): Promise<Hold | undefined> {

@@ -1,21 +1,21 @@
 /**
  * Reads and writes the records that a fork and its originals have of each other: see runs/format/repairs/forks.ts.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { forksChannel, reversalsChannel } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/http/paths.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { forksChannel, reversalsChannel } from "../../../protocol/names.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
 import {
   causeMark,
   forkRecordsMax,
   type Acceptance,
   type ForkRecord,
   type Reversal,
-} from "../../format/repairs/forks.js";
-import type { Notices } from "../../rules/fork-holds.js";
-import type { RunView } from "../../views/summary.js";
-import { loadOther } from "../rewind/children/descendants.js";
-import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+} from "../../format/repairs/forks.ts";
+import type { Notices } from "../../rules/fork-holds.ts";
+import type { RunView } from "../../views/summary.ts";
+import { loadOther } from "../rewind/children/descendants.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring } from "../states.ts";
 
 /** How far a search goes back from a fork of a fork. */
 export const originalsMax = 10;

@@ -2,15 +2,15 @@
  * Finds the forks and the originals that have worked next to a run. Their keys differ from those of the run, so a repair
  * could do their work a second time.
  */
-import { errorOf } from "../../format/format.js";
-import { behindCompensation, type Rewind } from "../../rules/rewind/rewind.js";
-import { copiedLength, isWork, type Risk } from "../../rules/rewind/risks.js";
-import type { RunView } from "../../views/summary.js";
-import { journalOf } from "../rewind/children/children.js";
-import { loadOther } from "../rewind/children/descendants.js";
-import type { StateApi } from "../service.js";
-import { apart, hasEnded, ignoring } from "../states.js";
-import { forksOf, originalsOf } from "./records.js";
+import { errorOf } from "../../format/format.ts";
+import { behindCompensation, type Rewind } from "../../rules/rewind/rewind.ts";
+import { copiedLength, isWork, type Risk } from "../../rules/rewind/risks.ts";
+import type { RunView } from "../../views/summary.ts";
+import { journalOf } from "../rewind/children/children.ts";
+import { loadOther } from "../rewind/children/descendants.ts";
+import type { StateApi } from "../service.ts";
+import { apart, hasEnded, ignoring } from "../states.ts";
+import { forksOf, originalsOf } from "./records.ts";
 
 /** A repair reads only this many of the latest forks. */
 const readMax = 20;

@@ -5,11 +5,11 @@
  * If a worker declares limits that others have replaced before, they count as old while a worker with the stored limits
  * is active. After that, they count as a rollback.
  */
-import { isNamed, type Declarers, type DefinitionOut, type StoredDefinitions } from "../../../protocol/definitions.js";
-import { fingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { prefixOf } from "../../../protocol/names.js";
-import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+import { isNamed, type Declarers, type DefinitionOut, type StoredDefinitions } from "../../../protocol/definitions.ts";
+import { fingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring } from "../states.ts";
 
 type Definitions = readonly DefinitionOut[];
 

@@ -21,19 +21,19 @@ import {
   type DefinitionOut,
   type Stop,
   type StoredDefinitions,
-} from "../../../protocol/definitions.js";
-import { keyPart, ruleId, type LimitName } from "../../../protocol/frozen/limits.js";
-import { namespaceOf } from "../../../protocol/frozen/names.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import type { Rule } from "../../../protocol/limits.js";
-import { typeOf } from "../../../protocol/names.js";
-import { factsOf } from "../../format/format.js";
-import { taskOf } from "../../format/run.js";
-import { withNeeds, withTimeLimit, type NewRun } from "../../format/start.js";
-import type { StateApi } from "../service.js";
-import { create, ignoring, listData, looksMax } from "../states.js";
-import { declarersAfter, withoutOld } from "./declarers.js";
-import { declareRule, listRules, releaseRule } from "./limits.js";
+} from "../../../protocol/definitions.ts";
+import { keyPart, ruleId, type LimitName } from "../../../protocol/frozen/limits.ts";
+import { namespaceOf } from "../../../protocol/frozen/names.ts";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import type { Rule } from "../../../protocol/limits.ts";
+import { typeOf } from "../../../protocol/names.ts";
+import { factsOf } from "../../format/format.ts";
+import { taskOf } from "../../format/run.ts";
+import { withNeeds, withTimeLimit, type NewRun } from "../../format/start.ts";
+import type { StateApi } from "../service.ts";
+import { create, ignoring, listData, looksMax } from "../states.ts";
+import { declarersAfter, withoutOld } from "./declarers.ts";
+import { declareRule, listRules, releaseRule } from "./limits.ts";
 
 type Definitions = readonly DefinitionOut[];
 

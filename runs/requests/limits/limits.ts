@@ -1,7 +1,7 @@
 /**
  * Reads and changes the rules of limits.
  */
-import type { StateOut } from "../../../protocol/http/responses.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
 import {
   boundText,
   keyPart,
@@ -10,15 +10,15 @@ import {
   type Bound,
   type LimitKind,
   type LimitName,
-} from "../../../protocol/frozen/limits.js";
-import { boundOf, keysMax, parseBound, ruleIn } from "../../../protocol/limits.js";
-import type { LimitOut, Rule } from "../../../protocol/limits.js";
-import { ambiguityOfRate } from "../../../protocol/duration.js";
-import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from "../../../protocol/definitions.js";
-import { writtenPart } from "../../../protocol/names.js";
-import { nearest } from "../../../protocol/near.js";
-import type { StateApi } from "../service.js";
-import { create, listData, looksMax, ignoring } from "../states.js";
+} from "../../../protocol/frozen/limits.ts";
+import { boundOf, keysMax, parseBound, ruleIn } from "../../../protocol/limits.ts";
+import type { LimitOut, Rule } from "../../../protocol/limits.ts";
+import { ambiguityOfRate } from "../../../protocol/duration.ts";
+import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from "../../../protocol/definitions.ts";
+import { writtenPart } from "../../../protocol/names.ts";
+import { nearest } from "../../../protocol/near.ts";
+import type { StateApi } from "../service.ts";
+import { create, listData, looksMax, ignoring } from "../states.ts";
 
 /** An error message offers at most this many names of limits. */
 const offeredMax = 20;

@@ -1,16 +1,16 @@
 /**
  * Reads and changes the limits that programs create for their takes, in the form that the limits of definitions have.
  */
-import { ambiguityOfRate } from "../../../protocol/duration.js";
-import type { BoundOut, LimitTraitOut } from "../../../protocol/http/responses.js";
-import type { Bound, LimitKind } from "../../../protocol/frozen/limits.js";
-import type { TakeLimitsOut } from "../../../protocol/http/inspection.js";
-import { parseBound, type LimitOut } from "../../../protocol/limits.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import { boundOutText } from "../../views/limits.js";
-import type { LimitChange } from "./limits.js";
-import type { StateApi } from "../service.js";
-import { looksMax, ignoring } from "../states.js";
+import { ambiguityOfRate } from "../../../protocol/duration.ts";
+import type { BoundOut, LimitTraitOut } from "../../../protocol/http/responses.ts";
+import type { Bound, LimitKind } from "../../../protocol/frozen/limits.ts";
+import type { TakeLimitsOut } from "../../../protocol/http/inspection.ts";
+import { parseBound, type LimitOut } from "../../../protocol/limits.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import { boundOutText } from "../../views/limits.ts";
+import type { LimitChange } from "./limits.ts";
+import type { StateApi } from "../service.ts";
+import { looksMax, ignoring } from "../states.ts";
 
 export async function listTakeLimits(service: StateApi, space: string): Promise<LimitOut[]> {
   const all: LimitOut[] = [];

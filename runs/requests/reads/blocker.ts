@@ -2,12 +2,12 @@
  * Finds for a list the run that keeps a waiting run from continuing. A list has many rows, so this reads only a few runs
  * for each. `slct run why` searches further.
  */
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { prefixOf, typeOf } from "../../../protocol/names.js";
-import type { RunSummaryOut } from "../../../protocol/http/runs.js";
-import { isEnd, summaryOf, type RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { ignoring, loadRun, workersOf } from "../states.js";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { prefixOf, typeOf } from "../../../protocol/names.ts";
+import type { RunSummaryOut } from "../../../protocol/http/runs.ts";
+import { isEnd, summaryOf, type RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring, loadRun, workersOf } from "../states.ts";
 
 const readsMax = 4;
 

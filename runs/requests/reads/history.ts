@@ -1,11 +1,11 @@
 /**
  * Reads the history of a chat. runs/format/values/history.ts has the format.
  */
-import { isHistoryLink, messagesIn, type HistoryEntry } from "../../format/values/history.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import type { RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { decode, ignoring } from "../states.js";
+import { isHistoryLink, messagesIn, type HistoryEntry } from "../../format/values/history.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import type { RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { decode, ignoring } from "../states.ts";
 
 /** A page ends after 1 MiB. If a history has more pages than this, the response about a run shows the link instead. */
 const shownPagesMax = 8;

@@ -2,14 +2,14 @@
  * Finds what a page of a timeline must know of the other pages. The index is kept between requests, so all pages together read
  * the journal at most twice.
  */
-import { callsIn, callsMax, indexCalls, newCallIndex } from "../../views/calls.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import { recordsOf } from "../../views/records.js";
-import type { JournalEntry } from "../../format/run.js";
-import type { RunView } from "../../views/summary.js";
-import { interruptedOps, openWaits, type JournalIndex } from "../../views/timeline.js";
-import type { GrowingIndex, JournalIndexes, Range, StateApi } from "../service.js";
-import { journalPage } from "../states.js";
+import { callsIn, callsMax, indexCalls, newCallIndex } from "../../views/calls.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import { recordsOf } from "../../views/records.ts";
+import type { JournalEntry } from "../../format/run.ts";
+import type { RunView } from "../../views/summary.ts";
+import { interruptedOps, openWaits, type JournalIndex } from "../../views/timeline.ts";
+import type { GrowingIndex, JournalIndexes, Range, StateApi } from "../service.ts";
+import { journalPage } from "../states.ts";
 
 /** The cache holds at most this many indexes, with this many calls in all. */
 const keptMax = { indexes: 100, calls: 2 * callsMax } as const;

@@ -4,21 +4,21 @@
  * The search index knows the status and the labels of a state. The label `slct` adds the statuses that only runs have,
  * such as `cancelled`. The index only finds candidates, and the data of each state decides.
  */
-import { pausingVersion } from "../../format/pauses.js";
-import type { CountsOut, StateOut, Status } from "../../../protocol/http/responses.js";
-import { hiddenPrefixes, isHiddenFrom } from "../../format/internal.js";
-import { prefixOf } from "../../../protocol/names.js";
-import { markLabel, markValues, type Mark } from "../../../protocol/labels.js";
-import { runStatuses, type RunsOut, type RunStatusFilter } from "../../../protocol/http/runs.js";
-import type { RunSummaryOut, WorkerOut } from "../../../protocol/http/runs.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { stallOf } from "../../views/problem.js";
-import { mayBeStuck } from "../../views/waiting.js";
-import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../../views/summary.js";
-import { awaitedBy, withBlocker } from "./blocker.js";
-import { nameLimit } from "./place.js";
-import type { StateApi, StateQuery } from "../service.js";
-import { apart, checkReadable, decodeRun, workersOf } from "../states.js";
+import { pausingVersion } from "../../format/pauses.ts";
+import type { CountsOut, StateOut, Status } from "../../../protocol/http/responses.ts";
+import { hiddenPrefixes, isHiddenFrom } from "../../format/internal.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import { markLabel, markValues, type Mark } from "../../../protocol/labels.ts";
+import { runStatuses, type RunsOut, type RunStatusFilter } from "../../../protocol/http/runs.ts";
+import type { RunSummaryOut, WorkerOut } from "../../../protocol/http/runs.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { stallOf } from "../../views/problem.ts";
+import { mayBeStuck } from "../../views/waiting.ts";
+import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../../views/summary.ts";
+import { awaitedBy, withBlocker } from "./blocker.ts";
+import { nameLimit } from "./place.ts";
+import type { StateApi, StateQuery } from "../service.ts";
+import { apart, checkReadable, decodeRun, workersOf } from "../states.ts";
 
 export interface RunQuery extends Omit<StateQuery, "data"> {
   readonly status?: RunStatusFilter | undefined;

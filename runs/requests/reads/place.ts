@@ -4,17 +4,17 @@
  * The parts are read one after the other while runs pass, so the numbers may be of slightly different moments. What the token
  * may not read is left out.
  */
-import type { WhyOut } from "../../../protocol/http/inspection.js";
-import { boundText } from "../../../protocol/frozen/limits.js";
-import { ruleIn } from "../../../protocol/limits.js";
-import type { Rule } from "../../../protocol/limits.js";
-import { writtenPart } from "../../../protocol/names.js";
-import type { LimitWaitOut } from "../../../protocol/http/runs.js";
-import { isEnd, type RunView } from "../../views/summary.js";
-import { atTake, limitWaitOut, placesMax } from "../../views/waiting.js";
-import type { AtLimit, LimitFacts } from "../../views/waiting.js";
-import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+import type { WhyOut } from "../../../protocol/http/inspection.ts";
+import { boundText } from "../../../protocol/frozen/limits.ts";
+import { ruleIn } from "../../../protocol/limits.ts";
+import type { Rule } from "../../../protocol/limits.ts";
+import { writtenPart } from "../../../protocol/names.ts";
+import type { LimitWaitOut } from "../../../protocol/http/runs.ts";
+import { isEnd, type RunView } from "../../views/summary.ts";
+import { atTake, limitWaitOut, placesMax } from "../../views/waiting.ts";
+import type { AtLimit, LimitFacts } from "../../views/waiting.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring } from "../states.ts";
 
 /** A node refuses an inspection while many others are running. After this many tries, the place is left out. */
 const triesMax = 3;

@@ -1,20 +1,20 @@
 /**
  * Reads one run, and says when a wait for it is over.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import { inboxName, inboxPrefix, localName, prefixOf, typeOf } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import { stallOf } from "../../views/problem.js";
-import type { Holder } from "../../format/run.js";
-import type { RunOut, RunProblemOut, RunSummaryOut } from "../../../protocol/http/runs.js";
-import { isEnd, summaryOf, valuesOf, type RunView } from "../../views/summary.js";
-import { nowOf, type Page } from "../../views/timeline.js";
-import { heldSignals, unreadValues } from "../../views/unread.js";
-import { mayBeStuck } from "../../views/waiting.js";
-import { withHistory } from "./history.js";
-import { readLimit } from "./place.js";
-import type { StateApi } from "../service.js";
-import { loadRun, withInput, workersOf } from "../states.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import { inboxName, inboxPrefix, localName, prefixOf, typeOf } from "../../../protocol/names.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import { stallOf } from "../../views/problem.ts";
+import type { Holder } from "../../format/run.ts";
+import type { RunOut, RunProblemOut, RunSummaryOut } from "../../../protocol/http/runs.ts";
+import { isEnd, summaryOf, valuesOf, type RunView } from "../../views/summary.ts";
+import { nowOf, type Page } from "../../views/timeline.ts";
+import { heldSignals, unreadValues } from "../../views/unread.ts";
+import { mayBeStuck } from "../../views/waiting.ts";
+import { withHistory } from "./history.ts";
+import { readLimit } from "./place.ts";
+import type { StateApi } from "../service.ts";
+import { loadRun, withInput, workersOf } from "../states.ts";
 
 /** `none` leaves out the input, the output and the loop states. */
 export type RunValues = "full" | "none";

@@ -1,10 +1,10 @@
 /**
  * Reads the batches of a stream from the records of a node. runs/format/values/streams.ts has their format.
  */
-import { streamChannel } from "../../../protocol/names.js";
-import { batchMax, isEnvelope, type Batch, type Envelope } from "../../format/run.js";
-import { isBatch, offsetAfterGap, valuesIn } from "../../format/values/streams.js";
-import type { StreamBatchOut, StreamOut, StreamValueOut } from "../../format/values/streams.js";
+import { streamChannel } from "../../../protocol/names.ts";
+import { batchMax, isEnvelope, type Batch, type Envelope } from "../../format/run.ts";
+import { isBatch, offsetAfterGap, valuesIn } from "../../format/values/streams.ts";
+import type { StreamBatchOut, StreamOut, StreamValueOut } from "../../format/values/streams.ts";
 
 export interface Stream {
   readonly id: string;

@@ -1,14 +1,14 @@
 /**
  * Reads the entries for one page of a timeline. The entries that the row of a map stands for do not count.
  */
-import { factsOf } from "../../format/format.js";
-import { isFolded } from "../../format/maps.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import type { JournalEntry } from "../../format/run.js";
-import type { RunView } from "../../views/summary.js";
-import { foldedRanges } from "./journal-index.js";
-import type { Range, StateApi } from "../service.js";
-import { journalPage } from "../states.js";
+import { factsOf } from "../../format/format.ts";
+import { isFolded } from "../../format/maps.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import type { JournalEntry } from "../../format/run.ts";
+import type { RunView } from "../../views/summary.ts";
+import { foldedRanges } from "./journal-index.ts";
+import type { Range, StateApi } from "../service.ts";
+import { journalPage } from "../states.ts";
 
 export interface PageQuery {
   /** A position in the journal. */

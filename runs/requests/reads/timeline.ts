@@ -1,21 +1,21 @@
 /**
  * Reads a page of the timeline of a run: its journal, its inboxes, and what only its history knows.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { ChangeOut, ValuesOut } from "../../../protocol/http/inspection.js";
-import { inboxPrefix } from "../../../protocol/names.js";
-import { storedSignalOf } from "../../format/run.js";
-import type { RecordOut, TimelineOut } from "../../../protocol/http/runs.js";
-import type { Repair } from "../../format/repairs/repair.js";
-import { withoutPauses } from "../../views/time-spent.js";
-import { timelineOf, type Page, type Unread } from "../../views/timeline.js";
-import { indexFor } from "./journal-index.js";
-import { surveyOf } from "./read.js";
-import { readRepairs } from "../repairs/repair.js";
-import { withHistory } from "./history.js";
-import type { StateApi } from "../service.js";
-import { checkReadable, decode, loadRun, withInput } from "../states.js";
-import { entriesOf, type PageQuery } from "./timeline-pages.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { ChangeOut, ValuesOut } from "../../../protocol/http/inspection.ts";
+import { inboxPrefix } from "../../../protocol/names.ts";
+import { storedSignalOf } from "../../format/run.ts";
+import type { RecordOut, TimelineOut } from "../../../protocol/http/runs.ts";
+import type { Repair } from "../../format/repairs/repair.ts";
+import { withoutPauses } from "../../views/time-spent.ts";
+import { timelineOf, type Page, type Unread } from "../../views/timeline.ts";
+import { indexFor } from "./journal-index.ts";
+import { surveyOf } from "./read.ts";
+import { readRepairs } from "../repairs/repair.ts";
+import { withHistory } from "./history.ts";
+import type { StateApi } from "../service.ts";
+import { checkReadable, decode, loadRun, withInput } from "../states.ts";
+import { entriesOf, type PageQuery } from "./timeline-pages.ts";
 
 export interface TimelineQuery extends PageQuery {
   readonly values?: Page["values"] | undefined;

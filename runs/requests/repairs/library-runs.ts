@@ -5,16 +5,16 @@
  * never goes back and never drops work, not even with `force`. rules/rewind/ refuses that for the run of an object,
  * because only its journal shows what it is.
  */
-import { isMessage } from "../../../protocol/names.js";
-import { isOfSchedule } from "../../format/internal.js";
-import { pauseReason } from "../../format/pauses.js";
-import type { RepairRequest, RepairVerb } from "../../format/repairs/repair.js";
-import { readAs } from "../../format/format.js";
-import type { LoopFrame } from "../../format/run.js";
-import { valueIn } from "../../format/values/spill.js";
-import type { RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { journalPage, journalPages } from "../states.js";
+import { isMessage } from "../../../protocol/names.ts";
+import { isOfSchedule } from "../../format/internal.ts";
+import { pauseReason } from "../../format/pauses.ts";
+import type { RepairRequest, RepairVerb } from "../../format/repairs/repair.ts";
+import { readAs } from "../../format/format.ts";
+import type { LoopFrame } from "../../format/run.ts";
+import { valueIn } from "../../format/values/spill.ts";
+import type { RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { journalPage, journalPages } from "../states.ts";
 
 /**
  * The operation of the loop in the workflow of a batch or a debounce. The state of that loop has the rule of the open

@@ -5,14 +5,14 @@
  * values, and also stands for the plain entries that follow it: results of steps, and further results of the same select.
  * A retry or a fork keeps or drops a stretch as a whole.
  */
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { errorOf, factsOf, readRun, readAs, isOperation, kindMembers } from "../../format/format.js";
-import { labelOf } from "../../format/operation.js";
-import { marks, type JournalEntry, type RunningData, type StoredData } from "../../format/run.js";
-import { shortError } from "../../format/values/shorten.js";
-import { isSpillEntry } from "../../format/values/spill.js";
-import type { StateApi } from "../service.js";
-import { journalPages, storedEntries } from "../states.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { errorOf, factsOf, readRun, readAs, isOperation, kindMembers } from "../../format/format.ts";
+import { labelOf } from "../../format/operation.ts";
+import { marks, type JournalEntry, type RunningData, type StoredData } from "../../format/run.ts";
+import { shortError } from "../../format/values/shorten.ts";
+import { isSpillEntry } from "../../format/values/spill.ts";
+import type { StateApi } from "../service.ts";
+import { journalPages, storedEntries } from "../states.ts";
 
 /** A range of positions in the stored journal. */
 interface Stretch {

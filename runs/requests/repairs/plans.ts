@@ -4,12 +4,12 @@
  * The plan of a dry run is a fingerprint of all that it has found. The plan of a change by filter joins those of its
  * runs. A repair that names a plan makes its dry run again, and is refused unless the plan has that fingerprint.
  */
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
-import { planLength } from "../../format/repairs/repair.js";
-import type { RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { apart } from "../states.js";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
+import { planLength } from "../../format/repairs/repair.ts";
+import type { RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { apart } from "../states.ts";
 
 /** @throws `plan_changed`, or the refusal of the dry run */
 type PlanCheck = (view: RunView) => void;

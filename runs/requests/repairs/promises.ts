@@ -4,13 +4,13 @@
  * The journal does not say when the code has made a promise, so the repair cannot close the old one. But an operation
  * makes only one promise: if the run awaits another promise of that operation, the given ID is outdated.
  */
-import { promiseOpIn, repairsChannel } from "../../../protocol/names.js";
-import { parseLabel } from "../../format/operation.js";
-import { logIn } from "../../format/repairs/repair.js";
-import type { RunView } from "../../views/summary.js";
-import { readOutline } from "./outline.js";
-import type { StateApi } from "../service.js";
-import { ignoring, withRun } from "../states.js";
+import { promiseOpIn, repairsChannel } from "../../../protocol/names.ts";
+import { parseLabel } from "../../format/operation.ts";
+import { logIn } from "../../format/repairs/repair.ts";
+import type { RunView } from "../../views/summary.ts";
+import { readOutline } from "./outline.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring, withRun } from "../states.ts";
 
 /**
  * @param id the ID of the run. Both names have their namespace

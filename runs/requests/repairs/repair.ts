@@ -1,10 +1,10 @@
 /**
  * What all repairs share: their options and their response, a read that shows the lease, their record, and their write.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { Amendment } from "../../rules/amend.js";
-import type { Json, PutAnswerOut, StateOut } from "../../../protocol/http/responses.js";
-import { repairsChannel } from "../../../protocol/names.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Amendment } from "../../rules/amend.ts";
+import type { Json, PutAnswerOut, StateOut } from "../../../protocol/http/responses.ts";
+import { repairsChannel } from "../../../protocol/names.ts";
 import {
   logIn,
   repairsMax,
@@ -12,17 +12,17 @@ import {
   type NewRepair,
   type Repair,
   type RepairLog,
-} from "../../format/repairs/repair.js";
-import type { PatchBody } from "../../../protocol/http/requests.js";
-import { shortened } from "../../format/values/shorten.js";
-import { isEnvelope } from "../../format/run.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
-import type { RunView } from "../../views/summary.js";
-import { summed, totalsOf } from "../../views/totals.js";
-import { isRepeated, writeChange } from "../change.js";
-import { planOf } from "./plans.js";
-import type { StateApi } from "../service.js";
-import { apart, decode, encode, ignoring, withRun } from "../states.js";
+} from "../../format/repairs/repair.ts";
+import type { PatchBody } from "../../../protocol/http/requests.ts";
+import { shortened } from "../../format/values/shorten.ts";
+import { isEnvelope } from "../../format/run.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
+import type { RunView } from "../../views/summary.ts";
+import { summed, totalsOf } from "../../views/totals.ts";
+import { isRepeated, writeChange } from "../change.ts";
+import { planOf } from "./plans.ts";
+import type { StateApi } from "../service.ts";
+import { apart, decode, encode, ignoring, withRun } from "../states.ts";
 
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;

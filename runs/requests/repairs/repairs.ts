@@ -1,17 +1,17 @@
 /** Gives the request for a repair to its verb. */
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
-import type { RepairRequest, RepairVerb } from "../../format/repairs/repair.js";
-import type { RunView } from "../../views/summary.js";
-import { checkLibraryRun } from "./library-runs.js";
-import { planCheckOf } from "./plans.js";
-import type { RepairOptions } from "./repair.js";
-import { reset } from "./reset.js";
-import { resumeRun } from "./resume.js";
-import type { StateApi } from "../service.js";
-import { settle } from "./settle.js";
-import { checkChange } from "../states.js";
-import { retryOrTryNow } from "./try-now.js";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
+import type { RepairRequest, RepairVerb } from "../../format/repairs/repair.ts";
+import type { RunView } from "../../views/summary.ts";
+import { checkLibraryRun } from "./library-runs.ts";
+import { planCheckOf } from "./plans.ts";
+import type { RepairOptions } from "./repair.ts";
+import { reset } from "./reset.ts";
+import { resumeRun } from "./resume.ts";
+import type { StateApi } from "../service.ts";
+import { settle } from "./settle.ts";
+import { checkChange } from "../states.ts";
+import { retryOrTryNow } from "./try-now.ts";
 
 interface Asked extends Pick<RepairOptions, "by" | "requestId"> {
   readonly verb: RepairVerb;

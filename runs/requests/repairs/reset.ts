@@ -1,18 +1,18 @@
 /**
  * Resets a run of any status. It is a rewind to a step that the user names.
  */
-import { begunSteps } from "../../rules/amend.js";
-import { inVersion, stepOf, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
-import { pointFor } from "../../rules/rewind/rewind.js";
-import { startSelect, type StoredData } from "../../format/run.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
-import type { RunView } from "../../views/summary.js";
-import { requestIdFor } from "../change.js";
-import { amend, newRepair, repairOut, repeated, withRepairedRun, type Effects, type RewindOptions } from "./repair.js";
-import { planRewind } from "../rewind/plan.js";
-import { carryOut } from "../rewind/rewind.js";
-import type { StateApi } from "../service.js";
-import { checkReadable } from "../states.js";
+import { begunSteps } from "../../rules/amend.ts";
+import { inVersion, stepOf, withTimeoutOfDefinition } from "../../rules/rewind/data.ts";
+import { pointFor } from "../../rules/rewind/rewind.ts";
+import { startSelect, type StoredData } from "../../format/run.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
+import type { RunView } from "../../views/summary.ts";
+import { requestIdFor } from "../change.ts";
+import { amend, newRepair, repairOut, repeated, withRepairedRun, type Effects, type RewindOptions } from "./repair.ts";
+import { planRewind } from "../rewind/plan.ts";
+import { carryOut } from "../rewind/rewind.ts";
+import type { StateApi } from "../service.ts";
+import { checkReadable } from "../states.ts";
 
 export interface ResetOptions extends RewindOptions {
   /**

@@ -4,24 +4,24 @@
  * A plain resume changes nothing else, because the old code may be back. If the code still does not fit, the worker pauses
  * the run again. With `force`, the resume is a rewind that sets aside what the code did not fit.
  */
-import { holdCauseIn } from "../../format/repairs/forks.js";
-import { pauseReason, terminatingReason, type PauseCode } from "../../format/pauses.js";
-import type { StoredData } from "../../format/run.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
-import { begunSteps } from "../../rules/amend.js";
-import { setAsideBy } from "../../rules/rewind/dry-run.js";
-import { workText } from "../../rules/rewind/followed.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import type { RunView } from "../../views/summary.js";
-import { isRepeated, requestIdFor } from "../change.js";
-import { recordAcceptance } from "../forks/records.js";
-import { amend, newRepair, repairOut, repeated, withRepairedRun } from "./repair.js";
-import type { RepairOptions } from "./repair.js";
-import { warningsForResume } from "../rewind/original.js";
-import { planRewind } from "../rewind/plan.js";
-import { carryOut } from "../rewind/rewind.js";
-import type { StateApi } from "../service.js";
-import { checkReadable, endedError, hasEnded, ignoring } from "../states.js";
+import { holdCauseIn } from "../../format/repairs/forks.ts";
+import { pauseReason, terminatingReason, type PauseCode } from "../../format/pauses.ts";
+import type { StoredData } from "../../format/run.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
+import { begunSteps } from "../../rules/amend.ts";
+import { setAsideBy } from "../../rules/rewind/dry-run.ts";
+import { workText } from "../../rules/rewind/followed.ts";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import type { RunView } from "../../views/summary.ts";
+import { isRepeated, requestIdFor } from "../change.ts";
+import { recordAcceptance } from "../forks/records.ts";
+import { amend, newRepair, repairOut, repeated, withRepairedRun } from "./repair.ts";
+import type { RepairOptions } from "./repair.ts";
+import { warningsForResume } from "../rewind/original.ts";
+import { planRewind } from "../rewind/plan.ts";
+import { carryOut } from "../rewind/rewind.ts";
+import type { StateApi } from "../service.ts";
+import { checkReadable, endedError, hasEnded, ignoring } from "../states.ts";
 
 export interface ResumeOptions extends RepairOptions {
   /** A filter has found this run, so no person has looked at it, and the resume cannot accept a risk. */

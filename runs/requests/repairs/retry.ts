@@ -2,18 +2,18 @@
  * Retries a run that has failed, or that has a failed compensation. A retry is a rewind to the failure, or to a step
  * that the user names.
  */
-import { fingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { owedBy, retriedRun } from "../../format/repairs/owed.js";
-import type { Rewind, RewindRequest } from "../../rules/rewind/rewind.js";
-import type { DoneData } from "../../format/run.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
-import { isOwing, type RunView } from "../../views/summary.js";
-import { isRepeated, requestIdFor } from "../change.js";
-import { newRepair, repairOut, repeated, type Effects, type RewindOptions } from "./repair.js";
-import { planRewind } from "../rewind/plan.js";
-import { carryOut, type Order } from "../rewind/rewind.js";
-import type { StateApi } from "../service.js";
-import { checkReadable, ignoring, withRun } from "../states.js";
+import { fingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { owedBy, retriedRun } from "../../format/repairs/owed.ts";
+import type { Rewind, RewindRequest } from "../../rules/rewind/rewind.ts";
+import type { DoneData } from "../../format/run.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
+import { isOwing, type RunView } from "../../views/summary.ts";
+import { isRepeated, requestIdFor } from "../change.ts";
+import { newRepair, repairOut, repeated, type Effects, type RewindOptions } from "./repair.ts";
+import { planRewind } from "../rewind/plan.ts";
+import { carryOut, type Order } from "../rewind/rewind.ts";
+import type { StateApi } from "../service.ts";
+import { checkReadable, ignoring, withRun } from "../states.ts";
 
 export interface RetryOptions extends RewindOptions {
   /** An operation, the name of a step or a called run, `start` or `end`. Default: what has failed. */

@@ -1,15 +1,15 @@
 /**
  * Gives a step or a called activity its outcome by hand, in one entry. runs/rules/settle.ts decides which one, and what is stored.
  */
-import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../../rules/amend.js";
-import { errorOf, readData } from "../../format/format.js";
-import { cancelChannel, resultChannel, resultOwner } from "../../../protocol/frozen/names.js";
-import { stepNameIn } from "../../format/operation.js";
-import type { CloseItem } from "../../../protocol/http/requests.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import { onceAgain } from "../../rules/rewind/dropped-work.js";
-import type { Completion, DoneData, StoredData } from "../../format/run.js";
-import type { AgainOut, RetryOut } from "../../../protocol/http/runs.js";
+import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../../rules/amend.ts";
+import { errorOf, readData } from "../../format/format.ts";
+import { cancelChannel, resultChannel, resultOwner } from "../../../protocol/frozen/names.ts";
+import { stepNameIn } from "../../format/operation.ts";
+import type { CloseItem } from "../../../protocol/http/requests.ts";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import { onceAgain } from "../../rules/rewind/dropped-work.ts";
+import type { Completion, DoneData, StoredData } from "../../format/run.ts";
+import type { AgainOut, RetryOut } from "../../../protocol/http/runs.ts";
 import {
   chooseTarget,
   failedTargets,
@@ -19,11 +19,11 @@ import {
   withFirstStep,
   withOutcome,
   type Target,
-} from "../../rules/settle.js";
-import { skippable, withSkipped } from "../../rules/skip.js";
-import { isOwing, type RunView } from "../../views/summary.js";
-import { isAfter, isRepeated, requestIdFor, writeChange } from "../change.js";
-import { readOutline } from "./outline.js";
+} from "../../rules/settle.ts";
+import { skippable, withSkipped } from "../../rules/skip.ts";
+import { isOwing, type RunView } from "../../views/summary.ts";
+import { isAfter, isRepeated, requestIdFor, writeChange } from "../change.ts";
+import { readOutline } from "./outline.ts";
 import {
   amend,
   newRepair,
@@ -33,13 +33,13 @@ import {
   withRepairedRun,
   type Effects,
   type RewindOptions,
-} from "./repair.js";
-import { withTerminatedSteps } from "../../rules/rewind/terminated.js";
-import { planRetry } from "./retry.js";
-import { keptChildren } from "../rewind/children/children.js";
-import { carryOut } from "../rewind/rewind.js";
-import type { StateApi } from "../service.js";
-import { checkReadable, encodeLike, encodeShared, hasEnded, staysOpen } from "../states.js";
+} from "./repair.ts";
+import { withTerminatedSteps } from "../../rules/rewind/terminated.ts";
+import { planRetry } from "./retry.ts";
+import { keptChildren } from "../rewind/children/children.ts";
+import { carryOut } from "../rewind/rewind.ts";
+import type { StateApi } from "../service.ts";
+import { checkReadable, encodeLike, encodeShared, hasEnded, staysOpen } from "../states.ts";
 
 export interface SettleOptions extends Omit<RewindOptions, "dropsSignals"> {
   /** An operation, or the name of a step or an activity. */

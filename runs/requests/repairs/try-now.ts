@@ -1,20 +1,20 @@
 /**
  * Ends the backoff of the steps of a run, and of the runs whose results it awaits. It takes one entry for each of these runs.
  */
-import { awakened, sleepersOf } from "../../rules/amend.js";
-import { unpackRetries } from "../../format/failed-steps.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { isMessage, objectOf } from "../../../protocol/names.js";
-import { stepNameIn } from "../../format/operation.js";
-import { exhaustedIn } from "../../format/pauses.js";
-import type { AgainOut, RetryOut } from "../../../protocol/http/runs.js";
-import { isOwing, type RunView } from "../../views/summary.js";
-import { isAfter, requestIdFor } from "../change.js";
-import { amend, newRepair, repairOut, repeated } from "./repair.js";
-import { withRepairedRun, type Effects, type RepairOptions } from "./repair.js";
-import { retry, type RetryOptions } from "./retry.js";
-import type { StateApi } from "../service.js";
-import { apart, checkReadable, loadRun, ignoring } from "../states.js";
+import { awakened, sleepersOf } from "../../rules/amend.ts";
+import { unpackRetries } from "../../format/failed-steps.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { isMessage, objectOf } from "../../../protocol/names.ts";
+import { stepNameIn } from "../../format/operation.ts";
+import { exhaustedIn } from "../../format/pauses.ts";
+import type { AgainOut, RetryOut } from "../../../protocol/http/runs.ts";
+import { isOwing, type RunView } from "../../views/summary.ts";
+import { isAfter, requestIdFor } from "../change.ts";
+import { amend, newRepair, repairOut, repeated } from "./repair.ts";
+import { withRepairedRun, type Effects, type RepairOptions } from "./repair.ts";
+import { retry, type RetryOptions } from "./retry.ts";
+import type { StateApi } from "../service.ts";
+import { apart, checkReadable, loadRun, ignoring } from "../states.ts";
 
 /** One request looks at no more than this many awaited runs, on all levels together. */
 const awaitedMax = 10_000;

@@ -4,12 +4,12 @@
  * A run knows its parent. If that run is deleted, has kept only its result or is hidden by a codec, the runs below it
  * have noted its origin. Otherwise the history of its state may still have the parent.
  */
-import { splitId } from "../../../protocol/frozen/names.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { originsOf, type Origin } from "../../format/repairs/ancestry.js";
-import { viewOf, type RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { apart, checkReadable, decodeRun, ignoring } from "../states.js";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { originsOf, type Origin } from "../../format/repairs/ancestry.ts";
+import { viewOf, type RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { apart, checkReadable, decodeRun, ignoring } from "../states.ts";
 
 /** One run on the way up. */
 export interface Ancestor {

@@ -1,13 +1,13 @@
 /**
  * Reads the channels that the dropped part of a run has sent to or closed, and changes none.
  */
-import { cancelChannel } from "../../../protocol/frozen/names.js";
-import { printOfClose, refedChannels, reopenedChannels } from "../../rules/rewind/closes.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import { staleValuesRisk, type Risk } from "../../rules/rewind/risks.js";
-import { inGroups } from "../repairs/repair.js";
-import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+import { cancelChannel } from "../../../protocol/frozen/names.ts";
+import { printOfClose, refedChannels, reopenedChannels } from "../../rules/rewind/closes.ts";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import { staleValuesRisk, type Risk } from "../../rules/rewind/risks.ts";
+import { inGroups } from "../repairs/repair.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring } from "../states.ts";
 
 /** The risks of the private channels whose buffers have values of the dropped part. Only a closed channel can be emptied. */
 export async function risksOfBuffers(service: StateApi, plan: Rewind): Promise<Risk[]> {

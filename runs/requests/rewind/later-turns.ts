@@ -5,13 +5,13 @@
  * A repair and a new message can happen at the same time. So each writes first and then looks for the other, and at
  * least one of them cancels the old turn. sdk/ai/chat/next-turn.ts has the other side.
  */
-import type { StatesOut } from "../../../protocol/http/responses.js";
-import { isEncodedValue } from "../../../protocol/encoded-values.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import type { RunView } from "../../views/summary.js";
-import { cancel } from "../end.js";
-import type { StateApi } from "../service.js";
-import { ignoring, withInput } from "../states.js";
+import type { StatesOut } from "../../../protocol/http/responses.ts";
+import { isEncodedValue } from "../../../protocol/encoded-values.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import type { RunView } from "../../views/summary.ts";
+import { cancel } from "../end.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring, withInput } from "../states.ts";
 
 /** The ID of a turn has the form `TYPE/KEY/0001`. The runs of a chat also have the label `turn`. */
 const turnId = /^(.+\/[\w.-]+\/)\d{4}$/;

@@ -2,20 +2,20 @@
  * Finds out whether the original of a fork has compensated work on which the fork relies, and which children they
  * share. The journal of the fork does not show that, because only the original has the compensations for the copied steps.
  */
-import { childrenIn, endedIn, isFoundAgain } from "../../rules/rewind/children.js";
-import { droppedStarts } from "../../rules/rewind/dropped-work.js";
-import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
-import { copiedLength, epochOf, isWork, type Risk } from "../../rules/rewind/risks.js";
-import { seedMark } from "../../format/repairs/forks.js";
-import type { JournalEntry } from "../../format/run.js";
-import type { RunView } from "../../views/summary.js";
-import { noticesOf, originalsMax, originalsOf } from "../forks/records.js";
-import { repeatsOfForks } from "../forks/repeats.js";
-import { inGroups } from "../repairs/repair.js";
-import type { StateApi } from "../service.js";
-import { ignoring, loadRun } from "../states.js";
-import { journalOf } from "./children/children.js";
-import { loadOther } from "./children/descendants.js";
+import { childrenIn, endedIn, isFoundAgain } from "../../rules/rewind/children.ts";
+import { droppedStarts } from "../../rules/rewind/dropped-work.ts";
+import { rewind, type Rewind } from "../../rules/rewind/rewind.ts";
+import { copiedLength, epochOf, isWork, type Risk } from "../../rules/rewind/risks.ts";
+import { seedMark } from "../../format/repairs/forks.ts";
+import type { JournalEntry } from "../../format/run.ts";
+import type { RunView } from "../../views/summary.ts";
+import { noticesOf, originalsMax, originalsOf } from "../forks/records.ts";
+import { repeatsOfForks } from "../forks/repeats.ts";
+import { inGroups } from "../repairs/repair.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring, loadRun } from "../states.ts";
+import { journalOf } from "./children/children.ts";
+import { loadOther } from "./children/descendants.ts";
 
 interface Doubts {
   readonly risks: Risk[];

@@ -1,12 +1,12 @@
 /**
  * Reads the journal of a run, and lets runs/rules/rewind/ decide on it.
  */
-import { journalChange } from "../../format/format.js";
-import { rewind, type Rewind, type RewindRequest } from "../../rules/rewind/rewind.js";
-import type { StoredData } from "../../format/run.js";
-import type { RunView } from "../../views/summary.js";
-import { hidesSteps, readOutline, storedLength } from "../repairs/outline.js";
-import type { StateApi } from "../service.js";
+import { journalChange } from "../../format/format.ts";
+import { rewind, type Rewind, type RewindRequest } from "../../rules/rewind/rewind.ts";
+import type { StoredData } from "../../format/run.ts";
+import type { RunView } from "../../views/summary.ts";
+import { hidesSteps, readOutline, storedLength } from "../repairs/outline.ts";
+import type { StateApi } from "../service.ts";
 
 /**
  * Plans on the outline of the journal. The steps that the plan removes or moves have entries of their own there.

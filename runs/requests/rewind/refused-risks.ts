@@ -1,9 +1,9 @@
 /**
  * Words the refusal of a rewind. `force` accepts all risks at once, so the refusal names the further ones too.
  */
-import { countText } from "../../views/phrase.js";
-import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+import { countText } from "../../views/phrase.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring } from "../states.ts";
 
 /** Both members are whole sentences. */
 export interface RefusedRisk {

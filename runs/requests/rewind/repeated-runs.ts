@@ -1,7 +1,7 @@
 /**
  * Walks down from the starts of children to all the runs whose work the code does again if it repeats these starts.
  */
-import type { JournalEntry } from "../../format/run.js";
+import type { JournalEntry } from "../../format/run.ts";
 import {
   childrenIn,
   endedIn,
@@ -9,13 +9,13 @@ import {
   isFoundAgain,
   isWorkflow,
   type Child,
-} from "../../rules/rewind/children.js";
-import type { RunView } from "../../views/summary.js";
-import { inGroups } from "../repairs/repair.js";
-import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
-import { viewEvenIfHidden } from "./ancestors.js";
-import { journalOf } from "./children/children.js";
+} from "../../rules/rewind/children.ts";
+import type { RunView } from "../../views/summary.ts";
+import { inGroups } from "../repairs/repair.ts";
+import type { StateApi } from "../service.ts";
+import { ignoring } from "../states.ts";
+import { viewEvenIfHidden } from "./ancestors.ts";
+import { journalOf } from "./children/children.ts";
 
 export interface Start extends Child {
   /** The run whose journal has the start, without its namespace. */

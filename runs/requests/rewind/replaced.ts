@@ -3,14 +3,14 @@
  * A caller that has compensated no longer wants the work at all.
  * A chat that has continued replaces the forks of its old turn in the same way, and the work that this turn has called.
  */
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import type { Risk } from "../../rules/rewind/risks.js";
-import { withFailedIterations } from "../../rules/rewind/values.js";
-import { marks, type JournalEntry } from "../../format/run.js";
-import type { RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { journalPages, loadRun, ignoring } from "../states.js";
-import { laterTurnOf } from "./later-turns.js";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import type { Risk } from "../../rules/rewind/risks.ts";
+import { withFailedIterations } from "../../rules/rewind/values.ts";
+import { marks, type JournalEntry } from "../../format/run.ts";
+import type { RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { journalPages, loadRun, ignoring } from "../states.ts";
+import { laterTurnOf } from "./later-turns.ts";
 
 /** How far the search goes up from a run. */
 const callersMax = 10;

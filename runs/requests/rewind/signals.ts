@@ -2,20 +2,20 @@
  * Reads the signals in the inboxes of a run, and the signals that would be lost with a deleted child. This changes
  * nothing.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ChannelsOut, Json, ResultOut } from "../../../protocol/http/responses.js";
-import { replyKeyIn } from "../../format/ask.js";
-import { inboxName, inboxPrefix, isInboxOf, promiseOpIn, requestNameIn } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import { acceptsRequest, replyOp, valuesIn, type Values } from "../../rules/rewind/values.js";
-import { labelOf } from "../../format/operation.js";
-import { storedSignalOf, type JournalEntry } from "../../format/run.js";
-import { unreadOp, type DroppedOut } from "../../../protocol/http/runs.js";
-import type { RunView } from "../../views/summary.js";
-import { originals } from "../repairs/outline.js";
-import type { StateApi } from "../service.js";
-import { loadRun, ignoring } from "../states.js";
-import { journalOf } from "./children/children.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ChannelsOut, Json, ResultOut } from "../../../protocol/http/responses.ts";
+import { replyKeyIn } from "../../format/ask.ts";
+import { inboxName, inboxPrefix, isInboxOf, promiseOpIn, requestNameIn } from "../../../protocol/names.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import { acceptsRequest, replyOp, valuesIn, type Values } from "../../rules/rewind/values.ts";
+import { labelOf } from "../../format/operation.ts";
+import { storedSignalOf, type JournalEntry } from "../../format/run.ts";
+import { unreadOp, type DroppedOut } from "../../../protocol/http/runs.ts";
+import type { RunView } from "../../views/summary.ts";
+import { originals } from "../repairs/outline.ts";
+import type { StateApi } from "../service.ts";
+import { loadRun, ignoring } from "../states.ts";
+import { journalOf } from "./children/children.ts";
 
 type Receiver = Pick<RunView, "state" | "space" | "ownId">;
 

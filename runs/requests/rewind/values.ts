@@ -1,12 +1,12 @@
 /**
  * Collects the values that a rewind returns to a run, and those that it drops. runs/rules/rewind/values.ts decides which.
  */
-import { estimatedValues } from "../../../migrations/runs/loops.js";
-import type { Received } from "../../format/run.js";
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { Json, ResultOut } from "../../../protocol/http/responses.js";
-import { replyKeyIn } from "../../format/ask.js";
-import { closedChannelOf, errorOf, isOperation, readAs } from "../../format/format.js";
+import { estimatedValues } from "../../../migrations/runs/loops.ts";
+import type { Received } from "../../format/run.ts";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { Json, ResultOut } from "../../../protocol/http/responses.ts";
+import { replyKeyIn } from "../../format/ask.ts";
+import { closedChannelOf, errorOf, isOperation, readAs } from "../../format/format.ts";
 import {
   replyChannel,
   inboxName,
@@ -14,12 +14,12 @@ import {
   isPromiseOf,
   promiseOpIn,
   requestNameIn,
-} from "../../../protocol/names.js";
-import { parseLabel } from "../../format/operation.js";
-import { droppedLoops } from "../../rules/rewind/dropped-work.js";
-import { comesAfter } from "../../rules/rewind/fork.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.js";
+} from "../../../protocol/names.ts";
+import { parseLabel } from "../../format/operation.ts";
+import { droppedLoops } from "../../rules/rewind/dropped-work.ts";
+import { comesAfter } from "../../rules/rewind/fork.ts";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.ts";
 import {
   exchangeIn,
   hasToolCalls,
@@ -28,14 +28,14 @@ import {
   receivedByLoops,
   valuesIn,
   withFailedIterations,
-} from "../../rules/rewind/values.js";
-import type { JournalEntry, PastEntry } from "../../format/run.js";
-import { unreadOp, type DroppedOut } from "../../../protocol/http/runs.js";
-import { originals } from "../repairs/outline.js";
-import { inGroups, listedMax } from "../repairs/repair.js";
-import type { StateApi } from "../service.js";
-import { decode, ignoring } from "../states.js";
-import { Descendants, mayRepeatRuns } from "./children/descendants.js";
+} from "../../rules/rewind/values.ts";
+import type { JournalEntry, PastEntry } from "../../format/run.ts";
+import { unreadOp, type DroppedOut } from "../../../protocol/http/runs.ts";
+import { originals } from "../repairs/outline.ts";
+import { inGroups, listedMax } from "../repairs/repair.ts";
+import type { StateApi } from "../service.ts";
+import { decode, ignoring } from "../states.ts";
+import { Descendants, mayRepeatRuns } from "./children/descendants.ts";
 import {
   droppedRequest,
   droppedSignal,
@@ -44,7 +44,7 @@ import {
   unreadSignals,
   upToLastOf,
   type Signal,
-} from "./signals.js";
+} from "./signals.ts";
 
 export interface RunValues {
   /** The values for the data of the run: those that return, and those that were on their way to it. */

@@ -2,27 +2,27 @@
  * The one write of a rewind. It replaces the run if that is still as it was read. In the same entry it cancels
  * children, reopens channels, and rejects dropped requests.
  */
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { rejection } from "../../format/ask.js";
-import { journalChange, writeRun } from "../../format/format.js";
-import { cancelChannel, endChannel, cancelSelect } from "../../../protocol/frozen/names.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { withMark } from "../../../protocol/labels.js";
-import { isEndChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
-import type { NewRepair } from "../../format/repairs/repair.js";
-import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/http/requests.js";
-import { reopenedChannels } from "../../rules/rewind/closes.js";
-import { startAtOf } from "../../rules/rewind/data.js";
-import { waitsInPlace } from "../../rules/rewind/in-place.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import type { RunningData } from "../../format/run.js";
-import { resumingSelects, startNow } from "../../format/start.js";
-import { isAfter, isRepeated, writeChange } from "../change.js";
-import { originals, storedLength } from "../repairs/outline.js";
-import { inGroups, recorded } from "../repairs/repair.js";
-import type { StateApi } from "../service.js";
-import { encodeLike, ignoring } from "../states.js";
-import type { RunValues } from "./values.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { rejection } from "../../format/ask.ts";
+import { journalChange, writeRun } from "../../format/format.ts";
+import { cancelChannel, endChannel, cancelSelect } from "../../../protocol/frozen/names.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { withMark } from "../../../protocol/labels.ts";
+import { isEndChannel, ownChannels, permitChannel } from "../../../protocol/names.ts";
+import type { NewRepair } from "../../format/repairs/repair.ts";
+import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/http/requests.ts";
+import { reopenedChannels } from "../../rules/rewind/closes.ts";
+import { startAtOf } from "../../rules/rewind/data.ts";
+import { waitsInPlace } from "../../rules/rewind/in-place.ts";
+import type { Rewind } from "../../rules/rewind/rewind.ts";
+import type { RunningData } from "../../format/run.ts";
+import { resumingSelects, startNow } from "../../format/start.ts";
+import { isAfter, isRepeated, writeChange } from "../change.ts";
+import { originals, storedLength } from "../repairs/outline.ts";
+import { inGroups, recorded } from "../repairs/repair.ts";
+import type { StateApi } from "../service.ts";
+import { encodeLike, ignoring } from "../states.ts";
+import type { RunValues } from "./values.ts";
 
 export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
   readonly data: RunningData;

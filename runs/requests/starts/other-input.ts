@@ -1,22 +1,22 @@
 /** Compares a start with the one that has created its run. */
-import { isHidden, isOpaque, isReference } from "../../../protocol/large-values.js";
-import { isMessage } from "../../../protocol/names.js";
-import type { Json, StateOut } from "../../../protocol/http/responses.js";
-import { haveSameKey } from "../../format/repairs/key-owners.js";
-import { readAs } from "../../format/format.js";
+import { isHidden, isOpaque, isReference } from "../../../protocol/large-values.ts";
+import { isMessage } from "../../../protocol/names.ts";
+import type { Json, StateOut } from "../../../protocol/http/responses.ts";
+import { haveSameKey } from "../../format/repairs/key-owners.ts";
+import { readAs } from "../../format/format.ts";
 import {
   digestOfHidden,
   conflictText,
   hashOfInput,
   valueOfInput,
   type WithInput,
-} from "../../format/values/input-hash.js";
-import type { RunView } from "../../views/summary.js";
-import type { StateApi } from "../service.js";
-import { decodeRun, hasEnded, ignoring, journalPages, withInput } from "../states.js";
-import type { BriefOut } from "../../../protocol/http/runs.js";
-import { isEnvelope } from "../../format/run.js";
-import type { NewRun, Start } from "../../format/start.js";
+} from "../../format/values/input-hash.ts";
+import type { RunView } from "../../views/summary.ts";
+import type { StateApi } from "../service.ts";
+import { decodeRun, hasEnded, ignoring, journalPages, withInput } from "../states.ts";
+import type { BriefOut } from "../../../protocol/http/runs.ts";
+import { isEnvelope } from "../../format/run.ts";
+import type { NewRun, Start } from "../../format/start.ts";
 
 export type Conflict = NonNullable<BriefOut["Conflict"]>;
 

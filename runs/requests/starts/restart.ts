@@ -1,18 +1,18 @@
 /**
  * Frees the ID of a run that has ended: for a new run in the same entry, or for one that a worker starts later.
  */
-import { owedText } from "../../../protocol/frozen/names.js";
-import { ownChannels } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import type { PutBody } from "../../../protocol/http/requests.js";
-import { cutShortText, possibleDebtRisk } from "../../rules/rewind/risks.js";
-import { marks } from "../../format/run.js";
-import { isOwing, type RunView } from "../../views/summary.js";
-import { writeChange } from "../change.js";
-import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "../rewind/children/descendants.js";
-import { riskOfRestart } from "../rewind/children/reused.js";
-import type { StateApi } from "../service.js";
-import { create, hasEnded, journalPages, lockEnded, loadRun, ignoring, withRun } from "../states.js";
+import { owedText } from "../../../protocol/frozen/names.ts";
+import { ownChannels } from "../../../protocol/names.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import type { PutBody } from "../../../protocol/http/requests.ts";
+import { cutShortText, possibleDebtRisk } from "../../rules/rewind/risks.ts";
+import { marks } from "../../format/run.ts";
+import { isOwing, type RunView } from "../../views/summary.ts";
+import { writeChange } from "../change.ts";
+import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "../rewind/children/descendants.ts";
+import { riskOfRestart } from "../rewind/children/reused.ts";
+import type { StateApi } from "../service.ts";
+import { create, hasEnded, journalPages, lockEnded, loadRun, ignoring, withRun } from "../states.ts";
 
 /**
  * Creates a run, even in place of one that has ended.

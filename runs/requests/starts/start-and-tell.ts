@@ -4,22 +4,22 @@
  *
  * Why no message is lost or stored twice: docs/decisions/040-start-and-tell.md.
  */
-import { writeRun } from "../../format/format.js";
-import type { PutAnswerOut, ResultOut, StateOut } from "../../../protocol/http/responses.js";
-import { inboxChannel, inboxPrefix } from "../../../protocol/names.js";
-import { unreadSignalsMax } from "../../format/run.js";
-import { firstState, type NewRun, type Start } from "../../format/start.js";
-import { viewOf, type RunView } from "../../views/summary.js";
-import { signalsIn } from "../../views/unread.js";
-import { requestIdFor } from "../change.js";
-import { replacing } from "./restart.js";
-import type { StateApi } from "../service.js";
-import { newRun, taken } from "./start.js";
-import { keysOfStart } from "./start-keys.js";
-import { checkChange, encodeShared, endedForSender, hasEnded, decodeRun, ignoring } from "../states.js";
-import { stamped, type Message } from "../tell.js";
-import type { ToldOut } from "../../../protocol/http/runs.js";
-import { refuseOtherInput } from "./other-input.js";
+import { writeRun } from "../../format/format.ts";
+import type { PutAnswerOut, ResultOut, StateOut } from "../../../protocol/http/responses.ts";
+import { inboxChannel, inboxPrefix } from "../../../protocol/names.ts";
+import { unreadSignalsMax } from "../../format/run.ts";
+import { firstState, type NewRun, type Start } from "../../format/start.ts";
+import { viewOf, type RunView } from "../../views/summary.ts";
+import { signalsIn } from "../../views/unread.ts";
+import { requestIdFor } from "../change.ts";
+import { replacing } from "./restart.ts";
+import type { StateApi } from "../service.ts";
+import { newRun, taken } from "./start.ts";
+import { keysOfStart } from "./start-keys.ts";
+import { checkChange, encodeShared, endedForSender, hasEnded, decodeRun, ignoring } from "../states.ts";
+import { stamped, type Message } from "../tell.ts";
+import type { ToldOut } from "../../../protocol/http/runs.ts";
+import { refuseOtherInput } from "./other-input.ts";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
 const triesMax = 50;

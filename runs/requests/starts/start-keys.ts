@@ -2,14 +2,14 @@
  * Asks the service for the idempotency keys of a new run, so that they survive a restore. The service derives their
  * seed from the run's ID and input, and writes it over the second half of the run's own seed.
  */
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { isHidden, withoutKey } from "../../../protocol/large-values.js";
-import type { PutBody } from "../../../protocol/http/requests.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { canonical, digestOfHidden, valueOfInput } from "../../format/values/input-hash.js";
-import { keySeed, secret } from "../../format/random.js";
-import type { RunningData } from "../../format/run.js";
-import type { StateApi } from "../service.js";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { isHidden, withoutKey } from "../../../protocol/large-values.ts";
+import type { PutBody } from "../../../protocol/http/requests.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { canonical, digestOfHidden, valueOfInput } from "../../format/values/input-hash.ts";
+import { keySeed, secret } from "../../format/random.ts";
+import type { RunningData } from "../../format/run.ts";
+import type { StateApi } from "../service.ts";
 
 /** Adds a random second half to a seed, which stays if the service does not replace it. */
 export function withPlaceholder(seed: string): string {

@@ -2,12 +2,12 @@
  * Finds the values that repeated children have received from shared channels. A value returns only to the run that is
  * repaired, so the successor of a child would lack it, unless a repeated run sends to that channel again.
  */
-import { isSharedChannel } from "../../../protocol/frozen/names.js";
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { JournalEntry } from "../../format/run.js";
-import type { Rewind } from "./rewind.js";
-import { childValueRisk, type Risk } from "./risks.js";
-import { channelsUsed, fedBy } from "./values.js";
+import { isSharedChannel } from "../../../protocol/frozen/names.ts";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { JournalEntry } from "../../format/run.ts";
+import type { Rewind } from "./rewind.ts";
+import { childValueRisk, type Risk } from "./risks.ts";
+import { channelsUsed, fedBy } from "./values.ts";
 
 export class ValuesOfChildren {
   readonly #plan: Rewind;

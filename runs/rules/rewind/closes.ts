@@ -2,17 +2,17 @@
  * Decides about the channels that the dropped entries have closed. The code closes them again, and must not fail because
  * of its own earlier close. A cancellation and the resolution of a promise are closes too.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { cancelChannel } from "../../../protocol/frozen/names.js";
-import type { Json, ResultOut } from "../../../protocol/http/responses.js";
-import { isOpaque } from "../../../protocol/large-values.js";
-import { isPrivateTo, isPromiseOf } from "../../../protocol/names.js";
-import { readAs } from "../../format/format.js";
-import { parseLabel } from "../../format/operation.js";
-import type { JournalEntry } from "../../format/run.js";
-import { hashOfInput } from "../../format/values/input-hash.js";
-import type { Rewind } from "./rewind.js";
-import { channelsUsed, hasOwnId, withFailedIterations } from "./values.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { cancelChannel } from "../../../protocol/frozen/names.ts";
+import type { Json, ResultOut } from "../../../protocol/http/responses.ts";
+import { isOpaque } from "../../../protocol/large-values.ts";
+import { isPrivateTo, isPromiseOf } from "../../../protocol/names.ts";
+import { readAs } from "../../format/format.ts";
+import { parseLabel } from "../../format/operation.ts";
+import type { JournalEntry } from "../../format/run.ts";
+import { hashOfInput } from "../../format/values/input-hash.ts";
+import type { Rewind } from "./rewind.ts";
+import { channelsUsed, hasOwnId, withFailedIterations } from "./values.ts";
 
 /** Each commit repeats the closed channels, so a run keeps at most this many. */
 const closedMax = 50;

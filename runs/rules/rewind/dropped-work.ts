@@ -1,11 +1,11 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
-import { hasUnknownAborts } from "../../../migrations/runs/unknown.js";
-import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { hasHadWorker, leasedSteps } from "../amend.js";
-import { isOperation, readAs } from "../../format/format.js";
-import { follows, positionOf, stepNameIn } from "../../format/operation.js";
+import { hasUnknownAborts } from "../../../migrations/runs/unknown.ts";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
+import { hasHadWorker, leasedSteps } from "../amend.ts";
+import { isOperation, readAs } from "../../format/format.ts";
+import { follows, positionOf, stepNameIn } from "../../format/operation.ts";
 import {
   completion,
   type AbortedStep,
@@ -13,10 +13,10 @@ import {
   type LeaseStep,
   type LoopFrame,
   type Received,
-} from "../../format/run.js";
-import { awaitedIn, unfinishedIn } from "./children.js";
-import type { Rewind } from "./rewind.js";
-import { failedIn, receivedByLoops, withFailedIterations } from "./values.js";
+} from "../../format/run.ts";
+import { awaitedIn, unfinishedIn } from "./children.ts";
+import type { Rewind } from "./rewind.ts";
+import { failedIn, receivedByLoops, withFailedIterations } from "./values.ts";
 
 /** The steps that the code has aborted after they had begun, and that it now asks for again. */
 export function abortedAgain({ data, journal, aside, way }: Rewind): AbortedStep[] {

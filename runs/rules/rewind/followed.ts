@@ -4,14 +4,14 @@
  *
  * Only a person knows whether such work has reversed earlier work. So a rewind that sets work aside is a risk.
  */
-import { cancelChannel } from "../../../protocol/frozen/names.js";
-import { isPrivateTo } from "../../../protocol/names.js";
-import type { SetAsideOut } from "../../../protocol/http/runs.js";
-import { closedChannelOf } from "../../format/format.js";
-import { labelOf, parseLabel } from "../../format/operation.js";
-import type { Rollback } from "../../format/repairs/rollback.js";
-import type { JournalEntry } from "../../format/run.js";
-import { withFailedIterations } from "./values.js";
+import { cancelChannel } from "../../../protocol/frozen/names.ts";
+import { isPrivateTo } from "../../../protocol/names.ts";
+import type { SetAsideOut } from "../../../protocol/http/runs.ts";
+import { closedChannelOf } from "../../format/format.ts";
+import { labelOf, parseLabel } from "../../format/operation.ts";
+import type { Rollback } from "../../format/repairs/rollback.ts";
+import type { JournalEntry } from "../../format/run.ts";
+import { withFailedIterations } from "./values.ts";
 
 /** Moves the entries and the loops of these operations to the part that the rewind removes. */
 export function settingAside(

@@ -2,13 +2,13 @@
  * A forced resume changes a run in place: it withdraws the waits that it sets aside, and keeps all others with their
  * results. Any other rewind replaces all waits, and so starts each timer again.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { cancelSelect } from "../../../protocol/frozen/names.js";
-import type { PatchBody } from "../../../protocol/http/requests.js";
-import type { SelectOut } from "../../../protocol/http/responses.js";
-import { packRetries, unpackRetries } from "../../format/failed-steps.js";
-import { readPlaceName, readRetakeSelect, readRetrySelect, wakeSelect, type RunningData } from "../../format/run.js";
-import type { Rewind } from "./rewind.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
+import type { PatchBody } from "../../../protocol/http/requests.ts";
+import type { SelectOut } from "../../../protocol/http/responses.ts";
+import { packRetries, unpackRetries } from "../../format/failed-steps.ts";
+import { readPlaceName, readRetakeSelect, readRetrySelect, wakeSelect, type RunningData } from "../../format/run.ts";
+import type { Rewind } from "./rewind.ts";
 
 function isAside({ aside }: Rewind, { ID }: SelectOut): boolean {
   return aside.has(readRetrySelect(ID)?.op ?? readRetakeSelect(ID) ?? ID);

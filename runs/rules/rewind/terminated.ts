@@ -1,9 +1,9 @@
 /**
  * Finds the steps with one attempt that a termination has aborted. No worker notes them, because a termination needs none.
  */
-import { errorOf } from "../../format/format.js";
-import { completion, type AbortedStep, type StoredData } from "../../format/run.js";
-import type { RunView } from "../../views/summary.js";
+import { errorOf } from "../../format/format.ts";
+import { completion, type AbortedStep, type StoredData } from "../../format/run.ts";
+import type { RunView } from "../../views/summary.ts";
 
 /**
  * Before such a step begins, its worker stores the error `worker_died` as its outcome. In a terminated run, that only

@@ -5,21 +5,21 @@
  * rules to the entries that it cuts off. A worker applies them to the entries that its probe drops, and to finished
  * iterations.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { isOpaque } from "../../../protocol/large-values.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { replyKeyIn } from "../../format/ask.js";
-import { closedChannelOf, readAs, readStepNotes } from "../../format/format.js";
-import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";
-import { parseLabel, stepNameIn } from "../../format/operation.js";
-import { childKey } from "../../format/random.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { isOpaque } from "../../../protocol/large-values.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { replyKeyIn } from "../../format/ask.ts";
+import { closedChannelOf, readAs, readStepNotes } from "../../format/format.ts";
+import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.ts";
+import { parseLabel, stepNameIn } from "../../format/operation.ts";
+import { childKey } from "../../format/random.ts";
 import {
   storedSignalOf,
   type FailedIteration,
   type JournalEntry,
   type LoopNotes,
   type Received,
-} from "../../format/run.js";
+} from "../../format/run.ts";
 
 /** The value that the run has received or sent with this entry. */
 export function exchangeIn(entry: JournalEntry): ResultOut | undefined {

@@ -4,26 +4,26 @@
  * This is workflow code. Open runs replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolSet } from "ai";
-import { present } from "../../../protocol/frozen/present.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { Path, StepNotes, StepSummary } from "../../../runs/format/run.js";
-import { canonical } from "../../../runs/format/values/input-hash.js";
-import { limitMs } from "../../values/duration.js";
-import type { RunContext, StepContext } from "../../workflow/context.js";
-import { isOutcome } from "../../workflow/replay/thrown.js";
-import { catchUp } from "../../workflow/steps/catch-up.js";
-import { callModel } from "../model/model.js";
-import { withoutSuspects } from "../model/suspects.js";
-import { repairOf } from "../tools/approval.js";
-import { CallIds } from "../tools/call-ids.js";
-import { isAsked } from "../tools/calls.js";
-import { activityOf, toolNamed } from "../tools/kinds.js";
-import { Slots } from "../tools/slots.js";
-import { answerCall } from "../tools/tools.js";
-import { agentSteps } from "./names.js";
-import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
-import type { Call, ModelAnswer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
-import { announce } from "./ui.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { Path, StepNotes, StepSummary } from "../../../runs/format/run.ts";
+import { canonical } from "../../../runs/format/values/input-hash.ts";
+import { limitMs } from "../../values/duration.ts";
+import type { RunContext, StepContext } from "../../workflow/context.ts";
+import { isOutcome } from "../../workflow/replay/thrown.ts";
+import { catchUp } from "../../workflow/steps/catch-up.ts";
+import { callModel } from "../model/model.ts";
+import { withoutSuspects } from "../model/suspects.ts";
+import { repairOf } from "../tools/approval.ts";
+import { CallIds } from "../tools/call-ids.ts";
+import { isAsked } from "../tools/calls.ts";
+import { activityOf, toolNamed } from "../tools/kinds.ts";
+import { Slots } from "../tools/slots.ts";
+import { answerCall } from "../tools/tools.ts";
+import { agentSteps } from "./names.ts";
+import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.ts";
+import type { Call, ModelAnswer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.ts";
+import { announce } from "./ui.ts";
 
 const defaultStepsMax = 20;
 const defaultApprovalTimeout = "1 day";

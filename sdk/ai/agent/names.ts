@@ -3,8 +3,8 @@
  *
  * `slct run why` uses this file too, so it must not import the optional package `ai`.
  */
-import { questionStep } from "../../../protocol/names.js";
-import type { RecordOut } from "../../../protocol/http/runs.js";
+import { questionStep } from "../../../protocol/names.ts";
+import type { RecordOut } from "../../../protocol/http/runs.ts";
 
 /** The names of the steps. Those with `~` only serve the agent itself. */
 export const agentSteps = {

@@ -2,12 +2,12 @@
  * What `runAgent` takes and returns, and the check of its options.
  */
 import type { FinishReason, LanguageModel, ModelMessage, OutputInterface, streamText, ToolSet, UIMessage } from "ai";
-import type { StepOptions } from "../../workflow/context.js";
-import { stepKinds } from "../../workflow/options.js";
-import type { Duration } from "../../values/duration.js";
-import { Failure } from "../../values/errors.js";
-import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../../values/options.js";
-import { callable, flag, record, required, text, timeLimit, type KindsOf } from "../../values/options.js";
+import type { StepOptions } from "../../workflow/context.ts";
+import { stepKinds } from "../../workflow/options.ts";
+import type { Duration } from "../../values/duration.ts";
+import { Failure } from "../../values/errors.ts";
+import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../../values/options.ts";
+import { callable, flag, record, required, text, timeLimit, type KindsOf } from "../../values/options.ts";
 
 /** Options of `streamText` that only concern the steps of tools. */
 const toolSettingNames = ["onToolExecutionStart", "onToolExecutionEnd"] as const;

@@ -2,14 +2,14 @@
  * Values as models and pages get them: plain JSON, without the marks by which the SDK stores dates, bytes and classes.
  */
 import type { ModelMessage } from "ai";
-import { withDateStrings } from "../../../migrations/runs/values.js";
-import { plainView } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { toBase64 } from "../../values/stored/bytes.js";
-import { kindOf } from "../../values/stored/classes.js";
-import { inRun, isLost, storeResult, unparsed } from "../../values/stored/json.js";
-import { isRecord } from "../../values/options.js";
-import { measure, walk } from "../../values/stored/walk.js";
+import { withDateStrings } from "../../../migrations/runs/values.ts";
+import { plainView } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { toBase64 } from "../../values/stored/bytes.ts";
+import { kindOf } from "../../values/stored/classes.ts";
+import { inRun, isLost, storeResult, unparsed } from "../../values/stored/json.ts";
+import { isRecord } from "../../values/options.ts";
+import { measure, walk } from "../../values/stored/walk.ts";
 
 /** The plain view of `value`, in which bytes are base64, and an integer beyond 2^53 is a string. */
 export function plain(value: unknown): Json {

@@ -2,10 +2,10 @@
  * Models and tools decide the size of what the steps of an agent return. A result that is too large fails its step, and so
  * does not pause the run.
  */
-import type { StepContext } from "../../workflow/context.js";
-import { excessOf } from "../../workflow/steps/room.js";
-import { Failure } from "../../values/errors.js";
-import { store } from "../../values/stored/json.js";
+import type { StepContext } from "../../workflow/context.ts";
+import { excessOf } from "../../workflow/steps/room.ts";
+import { Failure } from "../../values/errors.ts";
+import { store } from "../../values/stored/json.ts";
 
 /** @throws Failure `too_large`; SlctError `not_durable` if the result is no JSON */
 export async function checkFits(step: StepContext, result: unknown, what: string): Promise<void> {

@@ -5,9 +5,9 @@
  */
 import type { AssistantModelMessage, FinishReason, Instructions, ModelMessage, ProviderMetadata } from "ai";
 import type { Experimental_SandboxSession, StepResult, ToolContent, ToolSet, UIMessage } from "ai";
-import type { ContextChange } from "../model/context-change.js";
-import type { MessagesChange } from "../model/messages-change.js";
-import type { AgentOptions, AgentUsage } from "./options.js";
+import type { ContextChange } from "../model/context-change.ts";
+import type { MessagesChange } from "../model/messages-change.ts";
+import type { AgentOptions, AgentUsage } from "./options.ts";
 
 export type Options = AgentOptions<ToolSet, unknown>;
 export type ResponseMessage = StepResult<ToolSet>["response"]["messages"][number];

@@ -5,14 +5,14 @@
  * already, and is published exactly once by a step of its own.
  */
 import type { UIMessageChunk } from "ai";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { StepNotes } from "../../../runs/format/run.js";
-import { catchUp } from "../../workflow/steps/catch-up.js";
-import type { RunContext, StepContext } from "../../workflow/context.js";
-import { measure } from "../../values/stored/walk.js";
-import { agentSteps, pieceType } from "./names.js";
-import { plain } from "./plain.js";
-import type { Options } from "./types.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { StepNotes } from "../../../runs/format/run.ts";
+import { catchUp } from "../../workflow/steps/catch-up.ts";
+import type { RunContext, StepContext } from "../../workflow/context.ts";
+import { measure } from "../../values/stored/walk.ts";
+import { agentSteps, pieceType } from "./names.ts";
+import { plain } from "./plain.ts";
+import type { Options } from "./types.ts";
 
 const stream = "ui";
 /** The stream shows at most this many characters of a tool's output or error. The model gets longer ones too. */

@@ -4,14 +4,14 @@
  * Every reading gives the same chunks in the same order, so a page can continue by their number.
  */
 import type { UIMessageChunk } from "ai";
-import { inboxChannel } from "../../../protocol/names.js";
-import type { RunOut } from "../../../protocol/http/runs.js";
-import { supersedes } from "../../../runs/format/values/streams.js";
-import type { Client } from "../../client.js";
-import { callEndedBy, Chunks, withoutVoid, type Turn, type Value } from "./chunks.js";
-import { agentSteps, approvalInbox } from "../agent/names.js";
-import type { Asking } from "./progress.js";
-import { storedEnds, type Reader } from "./stored-calls.js";
+import { inboxChannel } from "../../../protocol/names.ts";
+import type { RunOut } from "../../../protocol/http/runs.ts";
+import { supersedes } from "../../../runs/format/values/streams.ts";
+import type { Client } from "../../client.ts";
+import { callEndedBy, Chunks, withoutVoid, type Turn, type Value } from "./chunks.ts";
+import { agentSteps, approvalInbox } from "../agent/names.ts";
+import type { Asking } from "./progress.ts";
+import { storedEnds, type Reader } from "./stored-calls.ts";
 
 export const stopReason = "stopped by the user";
 /** The page gets these fixed texts, because the error of a run may have details that are not for the user. */

@@ -3,8 +3,8 @@
  * content.
  */
 import type { UIMessage } from "ai";
-import { inlineBytesMax } from "../../../protocol/large-values.js";
-import { seenMax, type Decision, type Post } from "./posts.js";
+import { inlineBytesMax } from "../../../protocol/large-values.ts";
+import { seenMax, type Decision, type Post } from "./posts.ts";
 
 /** A request that changes nothing. Its message is for the user. */
 export class Refusal extends Error {

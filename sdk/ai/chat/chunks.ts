@@ -2,11 +2,11 @@
  * Turns the values of the stream `ui` into the chunks that a page gets: one message that always has a proper end. No I/O.
  */
 import type { UIMessageChunk } from "ai";
-import { supersedes } from "../../../runs/format/values/streams.js";
-import type { Published } from "../../client.js";
-import { agentSteps, pieceType, withoutCodeType, type WithoutCode } from "../agent/names.js";
-import { answerId } from "./posts.js";
-import { Progress, withoutCode, type Asking } from "./progress.js";
+import { supersedes } from "../../../runs/format/values/streams.ts";
+import type { Published } from "../../client.ts";
+import { agentSteps, pieceType, withoutCodeType, type WithoutCode } from "../agent/names.ts";
+import { answerId } from "./posts.ts";
+import { Progress, withoutCode, type Asking } from "./progress.ts";
 
 export type Value = Published<UIMessageChunk>;
 

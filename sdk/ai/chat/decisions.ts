@@ -1,13 +1,13 @@
 /**
  * Passes the decisions of a page to the run of a turn. They count only for the calls that its answer has asked about.
  */
-import { ignoring } from "../../values/errors.js";
-import { inboxOf, publishedSoFar } from "./answer.js";
-import { Refusal } from "./asks.js";
-import { Chunks, type Turn } from "./chunks.js";
-import { fingerprintOfCall, type Decision } from "./posts.js";
-import type { Asking } from "./progress.js";
-import type { Reader } from "./stored-calls.js";
+import { ignoring } from "../../values/errors.ts";
+import { inboxOf, publishedSoFar } from "./answer.ts";
+import { Refusal } from "./asks.ts";
+import { Chunks, type Turn } from "./chunks.ts";
+import { fingerprintOfCall, type Decision } from "./posts.ts";
+import type { Asking } from "./progress.ts";
+import type { Reader } from "./stored-calls.ts";
 
 interface Question extends Asking {
   /** The fingerprint of the call's tool and input. */

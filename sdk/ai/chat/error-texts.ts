@@ -1,7 +1,7 @@
 /**
  * Keeps the errors of tools from the browser, because they can have secrets. The stream `ui` and the model keep them.
  */
-import { isOwnText } from "./progress.js";
+import { isOwnText } from "./progress.ts";
 
 /** Options of {@link chatHandler}. */
 export interface ChatHandlerOptions {

@@ -2,22 +2,22 @@
  * Starts the next turn of a chat: it ends the last one, and adds its answer and the user's message to the history.
  */
 import type { UIMessage } from "ai";
-import type { Json } from "../../../protocol/http/responses.js";
-import { edited, type Edit, type HistoryLink, type Message } from "../../../runs/format/values/history.js";
-import { valueBytesMax, type Escaped } from "../../../protocol/large-values.js";
-import { isEnd, type RunView } from "../../../runs/views/summary.js";
-import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../../client/runs/histories.js";
-import { isSlctError, ignoring } from "../../values/errors.js";
-import { restore, store } from "../../values/stored/json.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import { sizeOf, sizeText } from "../../values/stored/size.js";
-import { measure } from "../../values/stored/walk.js";
-import { Refusal } from "./asks.js";
-import type { Turn } from "./chunks.js";
-import { noTurn, type Ask } from "./posts.js";
-import { shownAnswer, storedAnswer } from "./stored-answer.js";
-import { shownPart, type StoredMessage, type StoredPart } from "../model/told.js";
-import { endTurn, linkOf, messagesOf, numberText, prefixOf, stop, turnsMax, turnsOf, type Chat } from "./turns.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { edited, type Edit, type HistoryLink, type Message } from "../../../runs/format/values/history.ts";
+import { valueBytesMax, type Escaped } from "../../../protocol/large-values.ts";
+import { isEnd, type RunView } from "../../../runs/views/summary.ts";
+import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../../client/runs/histories.ts";
+import { isSlctError, ignoring } from "../../values/errors.ts";
+import { restore, store } from "../../values/stored/json.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import { sizeOf, sizeText } from "../../values/stored/size.ts";
+import { measure } from "../../values/stored/walk.ts";
+import { Refusal } from "./asks.ts";
+import type { Turn } from "./chunks.ts";
+import { noTurn, type Ask } from "./posts.ts";
+import { shownAnswer, storedAnswer } from "./stored-answer.ts";
+import { shownPart, type StoredMessage, type StoredPart } from "../model/told.ts";
+import { endTurn, linkOf, messagesOf, numberText, prefixOf, stop, turnsMax, turnsOf, type Chat } from "./turns.ts";
 
 /** The input of a turn. With a link, `messages` has only the new one. */
 interface Input {

@@ -3,7 +3,7 @@
  * has removed. No I/O. It runs in a browser.
  */
 import type { UIMessage } from "ai";
-import { answerId, isAnswerId, noTurn, seenMax, turnOfAnswer, type Ask, type ChatOut } from "./posts.js";
+import { answerId, isAnswerId, noTurn, seenMax, turnOfAnswer, type Ask, type ChatOut } from "./posts.ts";
 
 export class PageState {
   /** The turns that may be the last one, with the newest first. Undefined until the server has named one. */

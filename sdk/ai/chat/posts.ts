@@ -10,7 +10,7 @@
  * The page names each turn, so it needs no response to know what it has started.
  */
 import type { UIMessage } from "ai";
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
 
 /** The messages up to the question of the last turn. Its answer is read as a stream. */
 export interface ChatOut {

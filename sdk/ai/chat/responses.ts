@@ -3,19 +3,19 @@
  * cancellations of the chat's runs. It keeps nothing in memory.
  */
 import type { UIMessage } from "ai";
-import type { Client } from "../../client.js";
-import { accessOf } from "../../client/runs/access.js";
-import { isSlctError } from "../../values/errors.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import type * as web from "../../values/web.js";
-import { follow } from "./answer.js";
-import type { Turn } from "./chunks.js";
-import { withShownError, type ChatHandlerOptions } from "./error-texts.js";
-import { checkedName, readPost, Refusal } from "./asks.js";
-import { keepAliveMs, lastEvent, type Post } from "./posts.js";
-import { ask } from "./next-turn.js";
-import { decide } from "./decisions.js";
-import { findTurn, readChat, readShown, stop, type Chat, type TurnOptions } from "./turns.js";
+import type { Client } from "../../client.ts";
+import { accessOf } from "../../client/runs/access.ts";
+import { isSlctError } from "../../values/errors.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import type * as web from "../../values/web.ts";
+import { follow } from "./answer.ts";
+import type { Turn } from "./chunks.ts";
+import { withShownError, type ChatHandlerOptions } from "./error-texts.ts";
+import { checkedName, readPost, Refusal } from "./asks.ts";
+import { keepAliveMs, lastEvent, type Post } from "./posts.ts";
+import { ask } from "./next-turn.ts";
+import { decide } from "./decisions.ts";
+import { findTurn, readChat, readShown, stop, type Chat, type TurnOptions } from "./turns.ts";
 
 const headers = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
 

@@ -3,17 +3,17 @@
  * has the first, and the journal of the run has the second.
  */
 import type { UIMessage, UIMessageChunk } from "ai";
-import { errorOf } from "../../../runs/format/format.js";
-import { stepNameIn } from "../../../runs/format/operation.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import { publishedSoFar } from "./answer.js";
-import { Chunks, type Turn } from "./chunks.js";
-import { isRefusal } from "../model/errors.js";
-import { agentSteps } from "../agent/names.js";
-import { answerId } from "./posts.js";
-import { outputOf, resultIn, storedCalls, storedEnds, type Reader, type StoredCall } from "./stored-calls.js";
-import { asItIs, isNote, type ModelOutput, type StoredMessage } from "../model/told.js";
-import { isToolUIPart, readUIMessageStream } from "../package.js";
+import { errorOf } from "../../../runs/format/format.ts";
+import { stepNameIn } from "../../../runs/format/operation.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import { publishedSoFar } from "./answer.ts";
+import { Chunks, type Turn } from "./chunks.ts";
+import { isRefusal } from "../model/errors.ts";
+import { agentSteps } from "../agent/names.ts";
+import { answerId } from "./posts.ts";
+import { outputOf, resultIn, storedCalls, storedEnds, type Reader, type StoredCall } from "./stored-calls.ts";
+import { asItIs, isNote, type ModelOutput, type StoredMessage } from "../model/told.ts";
+import { isToolUIPart, readUIMessageStream } from "../package.ts";
 
 export interface Shown {
   readonly message: UIMessage;

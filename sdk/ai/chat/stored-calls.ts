@@ -2,22 +2,22 @@
  * Reads what the journal of a turn has of its tool calls. The stream can lack a result, because a further step publishes it.
  */
 import type { UIMessageChunk } from "ai";
-import type { Json } from "../../../protocol/http/responses.js";
-import { closedChannelOf, errorOf, readAs } from "../../../runs/format/format.js";
-import { stepNameIn } from "../../../runs/format/operation.js";
-import type { JournalEntry, Stored } from "../../../runs/format/run.js";
-import type { Client } from "../../client.js";
-import { codingOf, type Access } from "../../client/runs/access.js";
-import { journalOf, loadTurn } from "../../client/runs/histories.js";
-import { read } from "../../values/codecs/coding.js";
-import { ignoring } from "../../values/errors.js";
-import { isLost, restore } from "../../values/stored/json.js";
-import type { Chunks, Turn } from "./chunks.js";
-import { agentSteps, notBegunCode } from "../agent/names.js";
-import { plain } from "../agent/plain.js";
-import { stopped } from "./progress.js";
-import type { ModelAnswer, Call } from "../agent/types.js";
-import { shown } from "../agent/ui.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { closedChannelOf, errorOf, readAs } from "../../../runs/format/format.ts";
+import { stepNameIn } from "../../../runs/format/operation.ts";
+import type { JournalEntry, Stored } from "../../../runs/format/run.ts";
+import type { Client } from "../../client.ts";
+import { codingOf, type Access } from "../../client/runs/access.ts";
+import { journalOf, loadTurn } from "../../client/runs/histories.ts";
+import { read } from "../../values/codecs/coding.ts";
+import { ignoring } from "../../values/errors.ts";
+import { isLost, restore } from "../../values/stored/json.ts";
+import type { Chunks, Turn } from "./chunks.ts";
+import { agentSteps, notBegunCode } from "../agent/names.ts";
+import { plain } from "../agent/plain.ts";
+import { stopped } from "./progress.ts";
+import type { ModelAnswer, Call } from "../agent/types.ts";
+import { shown } from "../agent/ui.ts";
 
 export interface Reader {
   readonly client: Client;

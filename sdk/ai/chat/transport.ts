@@ -4,7 +4,7 @@
  * This file runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK but a hash.
  */
 import type { ChatRequestOptions, ChatTransport, UIMessage, UIMessageChunk } from "ai";
-import { PageState } from "./page-state.js";
+import { PageState } from "./page-state.ts";
 import {
   fingerprintOfCall,
   keepAliveMs,
@@ -13,7 +13,7 @@ import {
   type ChatOut,
   type Decision,
   type Post,
-} from "./posts.js";
+} from "./posts.ts";
 
 /** Options of a {@link DurableChatTransport}. */
 export interface DurableChatTransportOptions {

@@ -6,24 +6,24 @@
  * with the same number only one succeeds, so the turns have one order. The label `turn` has the page's name for the turn.
  */
 import type { UIMessage } from "ai";
-import type { Json, StateOut } from "../../../protocol/http/responses.js";
-import { isHistoryLink, type HistoryLink, type Message } from "../../../runs/format/values/history.js";
-import { returnedIn } from "../../../runs/format/run.js";
-import { isEnd, type RunView } from "../../../runs/views/summary.js";
-import type { StartOptions } from "../../client.js";
-import { codingOf } from "../../client/runs/access.js";
-import { loadTurn } from "../../client/runs/histories.js";
-import { read } from "../../values/codecs/coding.js";
-import { restore } from "../../values/stored/json.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import { stopReason } from "./answer.js";
-import { Refusal } from "./asks.js";
-import type { Turn } from "./chunks.js";
-import { withShownError, type ChatHandlerOptions } from "./error-texts.js";
-import type { ChatOut } from "./posts.js";
-import { shownAnswer } from "./stored-answer.js";
-import { stopMsMax, type Reader } from "./stored-calls.js";
-import { shownPart, type StoredMessage } from "../model/told.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.ts";
+import { isHistoryLink, type HistoryLink, type Message } from "../../../runs/format/values/history.ts";
+import { returnedIn } from "../../../runs/format/run.ts";
+import { isEnd, type RunView } from "../../../runs/views/summary.ts";
+import type { StartOptions } from "../../client.ts";
+import { codingOf } from "../../client/runs/access.ts";
+import { loadTurn } from "../../client/runs/histories.ts";
+import { read } from "../../values/codecs/coding.ts";
+import { restore } from "../../values/stored/json.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import { stopReason } from "./answer.ts";
+import { Refusal } from "./asks.ts";
+import type { Turn } from "./chunks.ts";
+import { withShownError, type ChatHandlerOptions } from "./error-texts.ts";
+import type { ChatOut } from "./posts.ts";
+import { shownAnswer } from "./stored-answer.ts";
+import { stopMsMax, type Reader } from "./stored-calls.ts";
+import { shownPart, type StoredMessage } from "../model/told.ts";
 
 /** Options for the run that a request starts, if it starts one. */
 export type TurnOptions = Pick<StartOptions, "callback" | "headers" | "labels" | "priority" | "timeout">;

@@ -4,10 +4,10 @@
  * A context often has keys and connections. So the journal only marks the changed fields as `live`, and has none of
  * their values.
  */
-import { copyOf } from "../../values/stored/json.js";
-import { isRecord } from "../../values/options.js";
-import { isPlainObject } from "../../values/stored/classes.js";
-import { isStorable } from "../agent/plain.js";
+import { copyOf } from "../../values/stored/json.ts";
+import { isRecord } from "../../values/options.ts";
+import { isPlainObject } from "../../values/stored/classes.ts";
+import { isStorable } from "../agent/plain.ts";
 
 export type ContextChange =
   | { readonly is: "same" }

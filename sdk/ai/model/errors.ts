@@ -4,10 +4,10 @@
  * Errors of providers carry the URL, the request's body and the answer's headers. Only a status and a short message are
  * kept, and no cause.
  */
-import type { StepContext } from "../../workflow/context.js";
-import { countsAttempt } from "../../workflow/steps/step.js";
-import { Failure, hideSecrets, isLasting } from "../../values/errors.js";
-import { isRecord } from "../../values/options.js";
+import type { StepContext } from "../../workflow/context.ts";
+import { countsAttempt } from "../../workflow/steps/step.ts";
+import { Failure, hideSecrets, isLasting } from "../../values/errors.ts";
+import { isRecord } from "../../values/options.ts";
 
 const messageLengthMax = 300;
 const retryAfterMsMax = 3_600_000;

@@ -3,7 +3,7 @@
  * the journal gets their positions and no second copy of the chat.
  */
 import type { ModelMessage } from "ai";
-import { plain, withUrls } from "../agent/plain.js";
+import { plain, withUrls } from "../agent/plain.ts";
 
 export interface MessagesChange {
   /** The number of known messages. If a deployment changes it, the positions mean nothing. */

@@ -3,23 +3,23 @@
  * journal keeps of it. All of this runs inside a step.
  */
 import type { LanguageModelUsage, StepResult, TextStreamPart, ToolSet } from "ai";
-import { present } from "../../../protocol/frozen/present.js";
-import type { StepContext } from "../../workflow/context.js";
-import { Failure } from "../../values/errors.js";
-import type { CallIds } from "../tools/call-ids.js";
-import { callsOf, isAsked } from "../tools/calls.js";
-import { isRefusal, modelError } from "./errors.js";
-import { leftOutType, withoutCodeType, type WithoutCode } from "../agent/names.js";
-import { contextsOf, settingsOf, type AgentUsage } from "../agent/options.js";
-import { plain } from "../agent/plain.js";
-import { prepare, startOf, type Start } from "./preparation.js";
-import { asOrdinary, withFoundTools } from "./search.js";
-import { checkFits } from "../agent/size.js";
-import { reportOf } from "./step-result.js";
-import { withoutSuspects } from "./suspects.js";
-import type { ModelAnswer, Call, Options, Prepared, Round } from "../agent/types.js";
-import { write } from "../agent/ui.js";
-import { streamText, toUIMessageChunk } from "../package.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { StepContext } from "../../workflow/context.ts";
+import { Failure } from "../../values/errors.ts";
+import type { CallIds } from "../tools/call-ids.ts";
+import { callsOf, isAsked } from "../tools/calls.ts";
+import { isRefusal, modelError } from "./errors.ts";
+import { leftOutType, withoutCodeType, type WithoutCode } from "../agent/names.ts";
+import { contextsOf, settingsOf, type AgentUsage } from "../agent/options.ts";
+import { plain } from "../agent/plain.ts";
+import { prepare, startOf, type Start } from "./preparation.ts";
+import { asOrdinary, withFoundTools } from "./search.ts";
+import { checkFits } from "../agent/size.ts";
+import { reportOf } from "./step-result.ts";
+import { withoutSuspects } from "./suspects.ts";
+import type { ModelAnswer, Call, Options, Prepared, Round } from "../agent/types.ts";
+import { write } from "../agent/ui.ts";
+import { streamText, toUIMessageChunk } from "../package.ts";
 
 type Part = TextStreamPart<ToolSet>;
 

@@ -5,14 +5,14 @@
  * apply them again. All of this runs inside steps.
  */
 import type { Experimental_SandboxSession, Instructions, ModelMessage, PrepareStepFunction, ToolSet } from "ai";
-import { present } from "../../../protocol/frozen/present.js";
-import { copyOf } from "../../values/stored/json.js";
-import { changedContext, contextChange, needsLive, snapshotOf, type ContextChange } from "./context-change.js";
-import { changedMessages, messagesChange } from "./messages-change.js";
-import { plain, withUrls } from "../agent/plain.js";
-import { stepResultOf } from "./step-result.js";
-import { forModel } from "./told.js";
-import type { ModelAnswer, Live, Prepared, ResponseMessage, Round } from "../agent/types.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import { copyOf } from "../../values/stored/json.ts";
+import { changedContext, contextChange, needsLive, snapshotOf, type ContextChange } from "./context-change.ts";
+import { changedMessages, messagesChange } from "./messages-change.ts";
+import { plain, withUrls } from "../agent/plain.ts";
+import { stepResultOf } from "./step-result.ts";
+import { forModel } from "./told.ts";
+import type { ModelAnswer, Live, Prepared, ResponseMessage, Round } from "../agent/types.ts";
 
 type Prepare = PrepareStepFunction<ToolSet>;
 type Overrides = Awaited<ReturnType<Prepare>>;

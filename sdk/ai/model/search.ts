@@ -2,8 +2,8 @@
  * Carries what `toolSearch()` has found from one model call to the next. The search itself is that of the AI SDK.
  */
 import type { ToolSet } from "ai";
-import { isRecord } from "../../values/options.js";
-import type { Round } from "../agent/types.js";
+import { isRecord } from "../../values/options.ts";
+import type { Round } from "../agent/types.ts";
 
 const searchMark = Symbol.for("vercel.ai.toolSearch");
 

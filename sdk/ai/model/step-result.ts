@@ -2,10 +2,10 @@
  * Builds the `steps` of `prepareStep` from what the journal has of earlier model calls and their tools.
  */
 import type { ContentPart, LanguageModelUsage, StepResult, ToolSet } from "ai";
-import { plain } from "../agent/plain.js";
-import { toolNamed } from "../tools/kinds.js";
-import type { ModelAnswer, Call, PastRound, Report } from "../agent/types.js";
-import { DefaultGeneratedFile } from "../package.js";
+import { plain } from "../agent/plain.ts";
+import { toolNamed } from "../tools/kinds.ts";
+import type { ModelAnswer, Call, PastRound, Report } from "../agent/types.ts";
+import { DefaultGeneratedFile } from "../package.ts";
 
 type Step = StepResult<ToolSet>;
 type Part = ContentPart<ToolSet>;

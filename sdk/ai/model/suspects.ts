@@ -3,8 +3,8 @@
  * would fail every later turn. No I/O.
  */
 import type { ModelMessage } from "ai";
-import { asItIs, toldOf, type ModelOutput, type StoredMessage, type StoredPart } from "./told.js";
-import { isToolUIPart } from "../package.js";
+import { asItIs, toldOf, type ModelOutput, type StoredMessage, type StoredPart } from "./told.ts";
+import { isToolUIPart } from "../package.ts";
 
 type Messages = readonly (ModelMessage | StoredMessage)[];
 

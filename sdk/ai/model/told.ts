@@ -3,9 +3,9 @@
  * say where the model has seen something else.
  */
 import type { JSONValue, ModelMessage, Tool, ToolResultPart, ToolSet, UIMessage } from "ai";
-import { isRecord } from "../../values/options.js";
-import { plain } from "../agent/plain.js";
-import { convertToModelMessages, getToolName, isToolUIPart } from "../package.js";
+import { isRecord } from "../../values/options.ts";
+import { plain } from "../agent/plain.ts";
+import { convertToModelMessages, getToolName, isToolUIPart } from "../package.ts";
 
 export type ModelOutput = ToolResultPart["output"];
 

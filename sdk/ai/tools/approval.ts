@@ -2,17 +2,17 @@
  * Asks a person whether a tool call may run: a select between an inbox and a timer.
  */
 import type { UIMessageChunk } from "ai";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { RunContext, StepContext } from "../../workflow/context.js";
-import type { OwnContext } from "../../workflow/replay/instance.js";
-import { isRecord } from "../../values/options.js";
-import { withSuffix } from "./call-ids.js";
-import { agentSteps, approvalInbox } from "../agent/names.js";
-import type { Asked } from "./execution.js";
-import { plain } from "../agent/plain.js";
-import type { Slots } from "./slots.js";
-import type { Call, Plan } from "../agent/types.js";
-import { announce, hidden, shown } from "../agent/ui.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { RunContext, StepContext } from "../../workflow/context.ts";
+import type { OwnContext } from "../../workflow/replay/instance.ts";
+import { isRecord } from "../../values/options.ts";
+import { withSuffix } from "./call-ids.ts";
+import { agentSteps, approvalInbox } from "../agent/names.ts";
+import type { Asked } from "./execution.ts";
+import { plain } from "../agent/plain.ts";
+import type { Slots } from "./slots.ts";
+import type { Call, Plan } from "../agent/types.ts";
+import { announce, hidden, shown } from "../agent/ui.ts";
 
 export interface Verdict {
   readonly approved: boolean;

@@ -5,8 +5,8 @@
  * a person gets a random suffix. The ID is stored with the tool and the input in the answer of the model, and never
  * changes.
  */
-import { randomHex } from "../../client/http/request.js";
-import type { Options } from "../agent/types.js";
+import { randomHex } from "../../client/http/request.ts";
+import type { Options } from "../agent/types.ts";
 
 /** Other IDs would make the name of an inbox too long, or hard to type. */
 const usable = /^[\w.:-]{1,80}$/;

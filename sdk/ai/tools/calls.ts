@@ -1,15 +1,15 @@
 /**
  * What the journal keeps of the tool calls in a model's answer, and the input that a tool gets from that.
  */
-import { containsForm, type Form } from "../../../protocol/forms.js";
+import { containsForm, type Form } from "../../../protocol/forms.ts";
 import type { FinishReason, StepResult, Tool, ToolSet, TypedToolCall } from "ai";
-import { Failure } from "../../values/errors.js";
-import { toStored } from "../../values/stored/json.js";
-import { activityOf, lacksCode, toolNamed } from "./kinds.js";
-import { isStorable, plain } from "../agent/plain.js";
-import { withSuffix } from "./call-ids.js";
-import type { Call } from "../agent/types.js";
-import { asSchema, toUIMessageChunk } from "../package.js";
+import { Failure } from "../../values/errors.ts";
+import { toStored } from "../../values/stored/json.ts";
+import { activityOf, lacksCode, toolNamed } from "./kinds.ts";
+import { isStorable, plain } from "../agent/plain.ts";
+import { withSuffix } from "./call-ids.ts";
+import type { Call } from "../agent/types.ts";
+import { asSchema, toUIMessageChunk } from "../package.ts";
 
 /** @param shownIds the shown IDs of all calls of the step, in their order */
 export function callsOf(step: StepResult<ToolSet>, tools: ToolSet, shownIds: readonly string[]): Call[] {

@@ -3,20 +3,20 @@
  * time limits, callbacks, transforms, telemetry and `toolSearch()` are the AI SDK's own. All of this runs inside a step.
  */
 import type { LanguageModel, Telemetry, TextStreamPart, Tool, ToolExecutionOptions, ToolSet } from "ai";
-import { catchUp } from "../../workflow/steps/catch-up.js";
-import type { StepContext } from "../../workflow/context.js";
-import { Failure } from "../../values/errors.js";
-import { isRecord } from "../../values/options.js";
-import { inputFor } from "./calls.js";
-import { contextError } from "../model/errors.js";
-import { notBegunCode } from "../agent/names.js";
-import { contextsOf, toolSettingsOf, toolTimeoutMs } from "../agent/options.js";
-import { toolSettingOf, type ToolSetting } from "../model/preparation.js";
-import { isSearch } from "../model/search.js";
-import { callIn } from "../model/step-result.js";
-import type { ModelAnswer, Call, Options, Round } from "../agent/types.js";
-import { progressWriter } from "../agent/ui.js";
-import { filterActiveTools, jsonSchema, streamText } from "../package.js";
+import { catchUp } from "../../workflow/steps/catch-up.ts";
+import type { StepContext } from "../../workflow/context.ts";
+import { Failure } from "../../values/errors.ts";
+import { isRecord } from "../../values/options.ts";
+import { inputFor } from "./calls.ts";
+import { contextError } from "../model/errors.ts";
+import { notBegunCode } from "../agent/names.ts";
+import { contextsOf, toolSettingsOf, toolTimeoutMs } from "../agent/options.ts";
+import { toolSettingOf, type ToolSetting } from "../model/preparation.ts";
+import { isSearch } from "../model/search.ts";
+import { callIn } from "../model/step-result.ts";
+import type { ModelAnswer, Call, Options, Round } from "../agent/types.ts";
+import { progressWriter } from "../agent/ui.ts";
+import { filterActiveTools, jsonSchema, streamText } from "../package.ts";
 
 /** A call, with the answer that has it. */
 export interface Asked {

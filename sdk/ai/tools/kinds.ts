@@ -2,7 +2,7 @@
  * Tells the kinds of tools apart: with `execute`, with an activity, and without code.
  */
 import type { FlexibleSchema, Tool, ToolSet } from "ai";
-import type { DefinitionRef } from "../../values/reference.js";
+import type { DefinitionRef } from "../../values/reference.ts";
 
 /** What the model learns of an activity. */
 export interface ActivityToolOptions<Input, Output> {

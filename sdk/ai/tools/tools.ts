@@ -5,32 +5,32 @@
  * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
 import type { Tool, UIMessageChunk } from "ai";
-import type { RunContext, StepContext } from "../../workflow/context.js";
-import type { OwnContext } from "../../workflow/replay/instance.js";
-import { keyOfStep } from "../../workflow/operations/message-keys.js";
-import { pausesStep } from "../../workflow/steps/step.js";
-import { isErrorOfLanguage } from "../../workflow/replay/thrown.js";
-import { operationOf } from "../../workflow/operations/waiting.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { labelOf } from "../../../runs/format/operation.js";
-import { toBase64 } from "../../values/stored/bytes.js";
-import { limitMs } from "../../values/duration.js";
-import { Failure, hideSecrets, isSlctError } from "../../values/errors.js";
-import { isRecord } from "../../values/options.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import { activityOf, lacksCode, toolNamed } from "./kinds.js";
-import { askPerson, type Siblings } from "./approval.js";
-import { inputFor } from "./calls.js";
-import { execute, type Asked } from "./execution.js";
-import { contextCode } from "../model/errors.js";
-import { agentSteps, notBegunCode } from "../agent/names.js";
-import { toolTimeoutMs } from "../agent/options.js";
-import { plain, withBytes } from "../agent/plain.js";
-import { checkFits } from "../agent/size.js";
-import { callIn } from "../model/step-result.js";
-import { asItIs, type ModelOutput } from "../model/told.js";
-import type { Outcome } from "../agent/types.js";
-import { announce, hidden, isShort, shown } from "../agent/ui.js";
+import type { RunContext, StepContext } from "../../workflow/context.ts";
+import type { OwnContext } from "../../workflow/replay/instance.ts";
+import { keyOfStep } from "../../workflow/operations/message-keys.ts";
+import { pausesStep } from "../../workflow/steps/step.ts";
+import { isErrorOfLanguage } from "../../workflow/replay/thrown.ts";
+import { operationOf } from "../../workflow/operations/waiting.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { labelOf } from "../../../runs/format/operation.ts";
+import { toBase64 } from "../../values/stored/bytes.ts";
+import { limitMs } from "../../values/duration.ts";
+import { Failure, hideSecrets, isSlctError } from "../../values/errors.ts";
+import { isRecord } from "../../values/options.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import { activityOf, lacksCode, toolNamed } from "./kinds.ts";
+import { askPerson, type Siblings } from "./approval.ts";
+import { inputFor } from "./calls.ts";
+import { execute, type Asked } from "./execution.ts";
+import { contextCode } from "../model/errors.ts";
+import { agentSteps, notBegunCode } from "../agent/names.ts";
+import { toolTimeoutMs } from "../agent/options.ts";
+import { plain, withBytes } from "../agent/plain.ts";
+import { checkFits } from "../agent/size.ts";
+import { callIn } from "../model/step-result.ts";
+import { asItIs, type ModelOutput } from "../model/told.ts";
+import type { Outcome } from "../agent/types.ts";
+import { announce, hidden, isShort, shown } from "../agent/ui.ts";
 
 /**
  * The step in which a tool runs, with its `idempotencyKey`.

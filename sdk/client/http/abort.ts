@@ -2,7 +2,7 @@
  * Lets any number of requests and pauses share an abort signal. Node.js warns of a leak when a signal has more than ten
  * listeners, so all of them share one listener.
  */
-import type * as web from "../../values/web.js";
+import type * as web from "../../values/web.ts";
 
 type Listener = () => void;
 

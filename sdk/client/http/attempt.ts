@@ -2,11 +2,11 @@
  * One attempt of a call. A single object is the request, its cutoff and its deadline, because a worker makes one for
  * each step. The transport decides whether another attempt follows.
  */
-import type * as web from "../../values/web.js";
-import { offAbort, onAbort } from "./abort.js";
-import { Cutoff } from "./cutoff.js";
-import type { Due } from "./deadlines.js";
-import type { Sent } from "./exchange.js";
+import type * as web from "../../values/web.ts";
+import { offAbort, onAbort } from "./abort.ts";
+import { Cutoff } from "./cutoff.ts";
+import type { Due } from "./deadlines.ts";
+import type { Sent } from "./exchange.ts";
 
 /** Why an attempt was given up: its node was silent or behind, its own time was over, or that of the call. */
 export type Cut = "silence" | "timeout" | "deadline";

@@ -4,7 +4,7 @@
  * A refusal alone does not change the first node. During an election all healthy nodes refuse, and only the frozen
  * leader would remain.
  */
-import { SlctError } from "../../values/errors.js";
+import { SlctError } from "../../values/errors.ts";
 
 export class Endpoints {
   #inOrder: readonly string[];

@@ -1,5 +1,5 @@
 /** Checks the headers of a request before it is sent, because `fetch` would report a wrong one like a broken connection. */
-import { SlctError } from "../../values/errors.js";
+import { SlctError } from "../../values/errors.ts";
 
 const plainName = /^[a-z\d_-]+$/;
 const plainValue = /^[!-~]+(?: [!-~]+)*$/;

@@ -3,10 +3,10 @@
  * follower takes needs one more round trip, but the leader alone could not read the requests of all clients
  * (docs/decisions/047-clients-and-the-leader.md).
  */
-import type { Clock } from "../clock.js";
-import type { Endpoints } from "./endpoints.js";
-import type { Head } from "./exchange.js";
-import type { Ask } from "./liveness.js";
+import type { Clock } from "../clock.ts";
+import type { Endpoints } from "./endpoints.ts";
+import type { Head } from "./exchange.ts";
+import type { Ask } from "./liveness.ts";
 
 /** A client asks the nodes at most this often, and only if it has sent `changesMin` changes in that time. */
 const everyMs = 5000;

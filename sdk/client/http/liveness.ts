@@ -2,9 +2,9 @@
  * Notices that a node at which requests wait is of no use. A frozen node keeps its connections open, and a node that is
  * cut off from the others learns nothing new. Without this check, a wait there would last until its end.
  */
-import { offAbort, onAbort } from "./abort.js";
-import { sleep, type Clock } from "../clock.js";
-import type { Head } from "./exchange.js";
+import { offAbort, onAbort } from "./abort.ts";
+import { sleep, type Clock } from "../clock.ts";
+import type { Head } from "./exchange.ts";
 
 /** While requests wait, their node is asked this often. */
 const everyMs = 1000;

@@ -1,7 +1,7 @@
 /**
  * What a client takes from Node.js. Modules are asked for at run time, so that the SDK loads without them.
  */
-import type { Fetch } from "./exchange.js";
+import type { Fetch } from "./exchange.ts";
 
 const { process: program, navigator } = globalThis as {
   process?: Partial<typeof globalThis.process>;

@@ -1,8 +1,8 @@
 /** Turns responses with an error status into errors. */
-import type { ProblemOut } from "../../../protocol/http/responses.js";
-import { SlctError, hideSecrets } from "../../values/errors.js";
-import type { HttpResponse, Head } from "./exchange.js";
-import type { Namespace } from "../namespace.js";
+import type { ProblemOut } from "../../../protocol/http/responses.ts";
+import { SlctError, hideSecrets } from "../../values/errors.ts";
+import type { HttpResponse, Head } from "./exchange.ts";
+import type { Namespace } from "../namespace.ts";
 
 export function refusal(endpoint: string, response: HttpResponse, namespace: Namespace): SlctError {
   const { status, headers, text } = response;

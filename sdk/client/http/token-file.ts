@@ -2,7 +2,7 @@
  * Reads a token from a file, and again when it may have changed. It compares the content and keeps no watcher, so any
  * way to replace the file works, and a client needs no `close`.
  */
-import { SlctError } from "../../values/errors.js";
+import { SlctError } from "../../values/errors.ts";
 
 /** The file is read at most this often, unless a node has refused its token. */
 const readEveryMs = 1000;

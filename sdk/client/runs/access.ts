@@ -1,14 +1,14 @@
 /** The parts of a client that the calls about runs are built on. */
-import type { TokenOut } from "../../../protocol/http/inspection.js";
-import { codecList, type Codec, type Codecs } from "../../values/codecs/codec.js";
-import type { Coding } from "../../values/codecs/coding.js";
-import type { Histories } from "../../values/stored/histories.js";
-import type { ClientInterceptor } from "../../values/intercept.js";
-import type { ValueStore } from "../../values/stored/value-store.js";
-import type { ChannelCalls } from "../states/channels.js";
-import type { Clock } from "../clock.js";
-import type { CallOptions, Requester } from "../http/request.js";
-import type { StateCalls } from "../states/states.js";
+import type { TokenOut } from "../../../protocol/http/inspection.ts";
+import { codecList, type Codec, type Codecs } from "../../values/codecs/codec.ts";
+import type { Coding } from "../../values/codecs/coding.ts";
+import type { Histories } from "../../values/stored/histories.ts";
+import type { ClientInterceptor } from "../../values/intercept.ts";
+import type { ValueStore } from "../../values/stored/value-store.ts";
+import type { ChannelCalls } from "../states/channels.ts";
+import type { Clock } from "../clock.ts";
+import type { CallOptions, Requester } from "../http/request.ts";
+import type { StateCalls } from "../states/states.ts";
 
 export interface Access {
   readonly calls: StateCalls & ChannelCalls;

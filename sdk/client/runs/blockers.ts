@@ -4,12 +4,12 @@
  * The command and the console use this search. It reads only the nearest runs one by one, and leaves out what the token
  * may not read.
  */
-import { ownProblemOf } from "../../../runs/views/advice.js";
-import type { LinkOut, WhyOut } from "../../../protocol/http/inspection.js";
-import { typeOf } from "../../../protocol/names.js";
-import type { RunOut, RunsOut } from "../../../protocol/http/runs.js";
-import type { Blocker, Situation, Surroundings } from "../../../runs/views/situation.js";
-import { isOfLimit } from "../../../protocol/frozen/limits.js";
+import { ownProblemOf } from "../../../runs/views/advice.ts";
+import type { LinkOut, WhyOut } from "../../../protocol/http/inspection.ts";
+import { typeOf } from "../../../protocol/names.ts";
+import type { RunOut, RunsOut } from "../../../protocol/http/runs.ts";
+import type { Blocker, Situation, Surroundings } from "../../../runs/views/situation.ts";
+import { isOfLimit } from "../../../protocol/frozen/limits.ts";
 
 /** Each function gives undefined if the service refuses the request. */
 export interface RunReader {

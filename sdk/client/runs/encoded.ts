@@ -5,34 +5,34 @@
  * A verb then takes several requests about states and channels, and each gets a Request-Id of its own. As in a node, it
  * gets the references of large values, and not the values.
  */
-import { channelPath, statePath, type Query } from "../../../protocol/http/paths.js";
-import type { Json, StateOut } from "../../../protocol/http/responses.js";
-import type { Action, BriefOut, RetryOut } from "../../../protocol/http/runs.js";
-import type { RepairRequest, RepairVerb } from "../../../runs/format/repairs/repair.js";
-import type { NewRun, Start } from "../../../runs/format/start.js";
-import { ask, type Asking } from "../../../runs/requests/ask.js";
-import { changeRuns, type Selection } from "../../../runs/requests/bulk.js";
-import { fork, previewFork, type ForkOptions } from "../../../runs/requests/forks/fork.js";
-import { announceCompensations, holdOfWork, type Announcement } from "../../../runs/requests/forks/holds.js";
-import { listRuns, type RunQuery } from "../../../runs/requests/reads/list.js";
-import { conflictOf } from "../../../runs/requests/starts/other-input.js";
-import { readRun, type RunValues } from "../../../runs/requests/reads/read.js";
-import { repair } from "../../../runs/requests/repairs/repairs.js";
-import { continueCancelled } from "../../../runs/requests/rewind/children/cancelled.js";
-import type { ChildrenOutcome, Wanted } from "../../../runs/requests/rewind/children/cancelled.js";
-import type { JournalIndexes, Operations, StateApi } from "../../../runs/requests/service.js";
-import { startRun } from "../../../runs/requests/starts/start.js";
-import { journalPages, loadRun, withInput } from "../../../runs/requests/states.js";
-import { readTimeline, type TimelineQuery } from "../../../runs/requests/reads/timeline.js";
-import type { Member } from "../../../runs/rules/fork-holds.js";
-import { decode, type Codecs } from "../../values/codecs/codec.js";
-import { read, write, writeShared } from "../../values/codecs/coding.js";
-import { decodeValues } from "../../values/codecs/encoded-values.js";
-import { ignoring, isSlctError, SlctError } from "../../values/errors.js";
-import { writtenState } from "../../values/start.js";
-import { accessOf, codingOf, type Access } from "./access.js";
-import type { CallOptions, MutationOptions, ReadOptions, Requester } from "../http/request.js";
-import { streamCalls, streamLength } from "./streams.js";
+import { channelPath, statePath, type Query } from "../../../protocol/http/paths.ts";
+import type { Json, StateOut } from "../../../protocol/http/responses.ts";
+import type { Action, BriefOut, RetryOut } from "../../../protocol/http/runs.ts";
+import type { RepairRequest, RepairVerb } from "../../../runs/format/repairs/repair.ts";
+import type { NewRun, Start } from "../../../runs/format/start.ts";
+import { ask, type Asking } from "../../../runs/requests/ask.ts";
+import { changeRuns, type Selection } from "../../../runs/requests/bulk.ts";
+import { fork, previewFork, type ForkOptions } from "../../../runs/requests/forks/fork.ts";
+import { announceCompensations, holdOfWork, type Announcement } from "../../../runs/requests/forks/holds.ts";
+import { listRuns, type RunQuery } from "../../../runs/requests/reads/list.ts";
+import { conflictOf } from "../../../runs/requests/starts/other-input.ts";
+import { readRun, type RunValues } from "../../../runs/requests/reads/read.ts";
+import { repair } from "../../../runs/requests/repairs/repairs.ts";
+import { continueCancelled } from "../../../runs/requests/rewind/children/cancelled.ts";
+import type { ChildrenOutcome, Wanted } from "../../../runs/requests/rewind/children/cancelled.ts";
+import type { JournalIndexes, Operations, StateApi } from "../../../runs/requests/service.ts";
+import { startRun } from "../../../runs/requests/starts/start.ts";
+import { journalPages, loadRun, withInput } from "../../../runs/requests/states.ts";
+import { readTimeline, type TimelineQuery } from "../../../runs/requests/reads/timeline.ts";
+import type { Member } from "../../../runs/rules/fork-holds.ts";
+import { decode, type Codecs } from "../../values/codecs/codec.ts";
+import { read, write, writeShared } from "../../values/codecs/coding.ts";
+import { decodeValues } from "../../values/codecs/encoded-values.ts";
+import { ignoring, isSlctError, SlctError } from "../../values/errors.ts";
+import { writtenState } from "../../values/start.ts";
+import { accessOf, codingOf, type Access } from "./access.ts";
+import type { CallOptions, MutationOptions, ReadOptions, Requester } from "../http/request.ts";
+import { streamCalls, streamLength } from "./streams.ts";
 
 export type { ChildrenOutcome };
 

@@ -1,12 +1,12 @@
 /**
  * The handle of a run: the verbs of the client for one ID, with the types of its workflow.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { RetryOut, RunOut } from "../../../protocol/http/runs.js";
-import type { Channel, SchemaInput, SchemaOutput } from "../../values/channel.js";
-import { ignoring, SlctError } from "../../values/errors.js";
-import { shown, text } from "../../values/options.js";
-import { runIdOf } from "../../values/reference.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { RetryOut, RunOut } from "../../../protocol/http/runs.ts";
+import type { Channel, SchemaInput, SchemaOutput } from "../../values/channel.ts";
+import { ignoring, SlctError } from "../../values/errors.ts";
+import { shown, text } from "../../values/options.ts";
+import { runIdOf } from "../../values/reference.ts";
 import {
   requestOf,
   signalOf,
@@ -14,12 +14,12 @@ import {
   type Shape,
   type Untyped,
   type WorkflowRef,
-} from "../../values/shape.js";
-import type { Started } from "../../values/start.js";
-import type { Topic } from "../../values/topics.js";
-import type { Access } from "./access.js";
-import { checkedVerbs } from "../checks.js";
-import { inboxVerbs, type AskOptions, type StartAndTellOptions, type TellOptions } from "./inboxes.js";
+} from "../../values/shape.ts";
+import type { Started } from "../../values/start.ts";
+import type { Topic } from "../../values/topics.ts";
+import type { Access } from "./access.ts";
+import { checkedVerbs } from "../checks.ts";
+import { inboxVerbs, type AskOptions, type StartAndTellOptions, type TellOptions } from "./inboxes.ts";
 import {
   repairVerbs,
   type RepairOptions,
@@ -27,13 +27,13 @@ import {
   type ResumeOptions,
   type Settlement,
   type SettleOptions,
-} from "./repairs.js";
-import type { MutationOptions } from "../http/request.js";
-import type { RetryRunOptions } from "./repairs.js";
-import type { StartOptions } from "./starts.js";
-import { runVerbs, type ForkOptions, type GetRunOptions, type RunCalls } from "./runs.js";
-import { endVerbs } from "./workflows.js";
-import type { CancelOptions, ResultOptions, VarsOptions, WorkflowCalls } from "./workflows.js";
+} from "./repairs.ts";
+import type { MutationOptions } from "../http/request.ts";
+import type { RetryRunOptions } from "./repairs.ts";
+import type { StartOptions } from "./starts.ts";
+import { runVerbs, type ForkOptions, type GetRunOptions, type RunCalls } from "./runs.ts";
+import { endVerbs } from "./workflows.ts";
+import type { CancelOptions, ResultOptions, VarsOptions, WorkflowCalls } from "./workflows.ts";
 
 /** One run. Making a handle sends no request, and its JSON has only its fields. */
 export interface RunHandle<Output = Json, D extends Shape = Untyped> {

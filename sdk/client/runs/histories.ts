@@ -2,18 +2,18 @@
  * The requests about the history of a chat, and about the stored form of its turns. A *history* is a channel that has
  * each message of the chat once, and the input of a turn is a *link* to its entries.
  */
-import type { BufferOut } from "../../../protocol/http/responses.js";
-import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../../runs/format/values/history.js";
-import { channelPath, pageMax } from "../../../protocol/http/paths.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import type { RunView } from "../../../runs/views/summary.js";
-import { write } from "../../values/codecs/coding.js";
-import { ignoring } from "../../values/errors.js";
-import type { ReadPage } from "../../values/stored/histories.js";
-import { codingOf, type Access } from "./access.js";
-import type { CallOptions } from "../http/request.js";
-import { decode } from "../../values/codecs/codec.js";
-import { encodedRuns } from "./encoded.js";
+import type { BufferOut } from "../../../protocol/http/responses.ts";
+import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../../runs/format/values/history.ts";
+import { channelPath, pageMax } from "../../../protocol/http/paths.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import type { RunView } from "../../../runs/views/summary.ts";
+import { write } from "../../values/codecs/coding.ts";
+import { ignoring } from "../../values/errors.ts";
+import type { ReadPage } from "../../values/stored/histories.ts";
+import { codingOf, type Access } from "./access.ts";
+import type { CallOptions } from "../http/request.ts";
+import { decode } from "../../values/codecs/codec.ts";
+import { encodedRuns } from "./encoded.ts";
 
 /** The largest buffer of a channel. */
 const entriesMax = 1_000_000;

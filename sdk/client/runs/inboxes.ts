@@ -1,29 +1,29 @@
 /** Sends signals and requests to a run, after checking their values with the schema. */
-import type { Json } from "../../../protocol/http/responses.js";
-import { askWaitMs, takenText, type AskReply } from "../../../runs/format/ask.js";
-import type { RunHeaders, StoredSignal } from "../../../runs/format/run.js";
-import { validateStored } from "../../values/channel.js";
-import { readMessage, writeShared } from "../../values/codecs/coding.js";
-import { limitMs, type Duration } from "../../values/duration.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import { intercept } from "../../values/intercept.js";
-import { storedInput, restore, store } from "../../values/stored/json.js";
-import { runIdOf, type DefinitionRef } from "../../values/reference.js";
-import { rejectionError } from "../../values/shape.js";
-import { sending } from "../../values/stored/size.js";
-import { measure } from "../../values/stored/walk.js";
-import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../../values/start.js";
-import { topicName, type Topic } from "../../values/topics.js";
-import { codingOf, type Access } from "./access.js";
-import { checkUpload } from "./plain-uploads.js";
-import { legOf, type CallOptions, type MutationOptions } from "../http/request.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { runPath } from "../../../protocol/http/paths.js";
-import type { AnsweredOut, ToldOut } from "../../../protocol/http/runs.js";
-import { encodedRuns } from "./encoded.js";
-import { sendToRun } from "./routes.js";
-import { isReference } from "../../../protocol/large-values.js";
-import { refuseOtherStart, requestOf, startBodyOf, type Starting } from "./starts.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { askWaitMs, takenText, type AskReply } from "../../../runs/format/ask.ts";
+import type { RunHeaders, StoredSignal } from "../../../runs/format/run.ts";
+import { validateStored } from "../../values/channel.ts";
+import { readMessage, writeShared } from "../../values/codecs/coding.ts";
+import { limitMs, type Duration } from "../../values/duration.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import { intercept } from "../../values/intercept.ts";
+import { storedInput, restore, store } from "../../values/stored/json.ts";
+import { runIdOf, type DefinitionRef } from "../../values/reference.ts";
+import { rejectionError } from "../../values/shape.ts";
+import { sending } from "../../values/stored/size.ts";
+import { measure } from "../../values/stored/walk.ts";
+import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../../values/start.ts";
+import { topicName, type Topic } from "../../values/topics.ts";
+import { codingOf, type Access } from "./access.ts";
+import { checkUpload } from "./plain-uploads.ts";
+import { legOf, type CallOptions, type MutationOptions } from "../http/request.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { runPath } from "../../../protocol/http/paths.ts";
+import type { AnsweredOut, ToldOut } from "../../../protocol/http/runs.ts";
+import { encodedRuns } from "./encoded.ts";
+import { sendToRun } from "./routes.ts";
+import { isReference } from "../../../protocol/large-values.ts";
+import { refuseOtherStart, requestOf, startBodyOf, type Starting } from "./starts.ts";
 
 /** Options of `run.tell`. */
 export interface TellOptions extends MutationOptions {

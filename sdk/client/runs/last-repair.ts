@@ -1,11 +1,11 @@
 /** Tells a worker what an operator has last done to a run. */
-import type { ChannelOut, StateOut } from "../../../protocol/http/responses.js";
-import { repairsChannel } from "../../../protocol/names.js";
-import { channelPath } from "../../../protocol/http/paths.js";
-import { logIn, type StoredRepair } from "../../../runs/format/repairs/repair.js";
-import { ignoring } from "../../values/errors.js";
-import { accessOf } from "./access.js";
-import type { ReadOptions } from "../http/request.js";
+import type { ChannelOut, StateOut } from "../../../protocol/http/responses.ts";
+import { repairsChannel } from "../../../protocol/names.ts";
+import { channelPath } from "../../../protocol/http/paths.ts";
+import { logIn, type StoredRepair } from "../../../runs/format/repairs/repair.ts";
+import { ignoring } from "../../values/errors.ts";
+import { accessOf } from "./access.ts";
+import type { ReadOptions } from "../http/request.ts";
 
 /** Undefined if the run has had no repair. */
 export async function lastRepair(

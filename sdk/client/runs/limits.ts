@@ -1,12 +1,12 @@
 /**
  * Calls that show and change limits and definitions.
  */
-import type { DefinitionOut, DefinitionsOut } from "../../../protocol/definitions.js";
-import type { LimitOut, LimitsOut } from "../../../protocol/limits.js";
-import type { Query } from "../../../protocol/http/paths.js";
-import type { Access } from "./access.js";
-import type { CallOptions, ReadOptions } from "../http/request.js";
-import { sendToRun } from "./routes.js";
+import type { DefinitionOut, DefinitionsOut } from "../../../protocol/definitions.ts";
+import type { LimitOut, LimitsOut } from "../../../protocol/limits.ts";
+import type { Query } from "../../../protocol/http/paths.ts";
+import type { Access } from "./access.ts";
+import type { CallOptions, ReadOptions } from "../http/request.ts";
+import { sendToRun } from "./routes.ts";
 
 /** What `client.setLimit` changes. `Infinity` or `"none"` lifts a limit, and `null` restores the value of the definition. */
 export interface LimitValues {

@@ -2,16 +2,16 @@
  * Keeps a client from uploading a plain value for a run whose definition requires a codec. A node refuses such a value only after
  * its upload, and the store would then keep it.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import { codecRequiredText, definitionId, definitionsIn, newestOf } from "../../../protocol/definitions.js";
-import { inlineBytesMax } from "../../../protocol/large-values.js";
-import { typeOf } from "../../../protocol/names.js";
-import { utf8Length } from "../../values/stored/bytes.js";
-import { ignoring, SlctError } from "../../values/errors.js";
-import { inlineValuesMax } from "../../values/stored/size.js";
-import { measure } from "../../values/stored/walk.js";
-import type { Access } from "./access.js";
-import type { CallOptions } from "../http/request.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { codecRequiredText, definitionId, definitionsIn, newestOf } from "../../../protocol/definitions.ts";
+import { inlineBytesMax } from "../../../protocol/large-values.ts";
+import { typeOf } from "../../../protocol/names.ts";
+import { utf8Length } from "../../values/stored/bytes.ts";
+import { ignoring, SlctError } from "../../values/errors.ts";
+import { inlineValuesMax } from "../../values/stored/size.ts";
+import { measure } from "../../values/stored/walk.ts";
+import type { Access } from "./access.ts";
+import type { CallOptions } from "../http/request.ts";
 
 interface Upload {
   /** The ID of the run that gets the value, or the name of one of its channels. */

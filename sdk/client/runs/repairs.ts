@@ -1,23 +1,23 @@
 /** Calls that repair a run under its own ID. */
-import { runPath } from "../../../protocol/http/paths.js";
-import type { RetryOut } from "../../../protocol/http/runs.js";
+import { runPath } from "../../../protocol/http/paths.ts";
+import type { RetryOut } from "../../../protocol/http/runs.ts";
 import {
   acceptedMax,
   objectionToPlan,
   repairsMax,
   type RepairRequest,
   type RepairVerb,
-} from "../../../runs/format/repairs/repair.js";
-import type { Completion } from "../../../runs/format/run.js";
-import { shortened } from "../../../runs/format/values/shorten.js";
-import { writeShared } from "../../values/codecs/coding.js";
-import { ignoring, SlctError, writeError } from "../../values/errors.js";
-import { intercept } from "../../values/intercept.js";
-import { store } from "../../values/stored/json.js";
-import { codingOf, type Access } from "./access.js";
-import { encodedRuns, repairsHere } from "./encoded.js";
-import type { MutationOptions } from "../http/request.js";
-import { sendToRun } from "./routes.js";
+} from "../../../runs/format/repairs/repair.ts";
+import type { Completion } from "../../../runs/format/run.ts";
+import { shortened } from "../../../runs/format/values/shorten.ts";
+import { writeShared } from "../../values/codecs/coding.ts";
+import { ignoring, SlctError, writeError } from "../../values/errors.ts";
+import { intercept } from "../../values/intercept.ts";
+import { store } from "../../values/stored/json.ts";
+import { codingOf, type Access } from "./access.ts";
+import { encodedRuns, repairsHere } from "./encoded.ts";
+import type { MutationOptions } from "../http/request.ts";
+import { sendToRun } from "./routes.ts";
 
 /** Options of `run.retry`. */
 export interface RetryRunOptions extends MutationOptions {

@@ -1,9 +1,9 @@
 /** Sends a request about runs, definitions or limits, where a node executes the verb. */
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import type { Access } from "./access.js";
-import type { MutationOptions } from "../http/request.js";
-import type { Query } from "../../../protocol/http/paths.js";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import type { Access } from "./access.ts";
+import type { MutationOptions } from "../http/request.ts";
+import type { Query } from "../../../protocol/http/paths.ts";
 
 interface Content {
   /** The namespace of the client is not added to the names in it. */

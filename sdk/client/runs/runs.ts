@@ -1,10 +1,10 @@
 /**
  * Calls that show and manage runs. docs/api/runs.md describes their responses.
  */
-import { ambiguityOfRate } from "../../../protocol/duration.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { parseBound } from "../../../protocol/limits.js";
-import { plainView } from "../../../protocol/forms.js";
+import { ambiguityOfRate } from "../../../protocol/duration.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { parseBound } from "../../../protocol/limits.ts";
+import { plainView } from "../../../protocol/forms.ts";
 import type {
   QueuesOut,
   RetryOut,
@@ -13,28 +13,28 @@ import type {
   RunsOut,
   RunStatus,
   RunStatusFilter,
-} from "../../../protocol/http/runs.js";
-import type { TimelineOut, WorkersOut } from "../../../protocol/http/runs.js";
-import { groupsMax, mergedGroups, mergedWarnings, tooManyGroups } from "../../../protocol/http/queries.js";
-import type { FoundRunsOut, RunCountOut } from "../../../protocol/http/queries.js";
-import type { Duration } from "../../values/duration.js";
-import { summed } from "../../../runs/views/totals.js";
-import type { Codecs } from "../../values/codecs/codec.js";
-import { decodeValues, encodeText } from "../../values/codecs/encoded-values.js";
-import { ignoring, SlctError } from "../../values/errors.js";
-import type { Access } from "./access.js";
-import { sleep } from "../clock.js";
-import { store } from "../../values/stored/json.js";
-import { storedHeaders, type Started } from "../../values/start.js";
-import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "../http/request.js";
-import { runPath, pageMax } from "../../../protocol/http/paths.js";
-import { acceptedOf, planIn, repair, retryOf, type ResumeOptions, type RetryRunOptions } from "./repairs.js";
-import { sendToRun } from "./routes.js";
-import { encodedRuns, repairsHere } from "./encoded.js";
-import { signalBodyOf } from "./inboxes.js";
-import { isReached } from "../../../runs/views/summary.js";
-import type { Action, BriefOut } from "../../../protocol/http/runs.js";
-import { listQuery, type ListStatesOptions } from "../states/states.js";
+} from "../../../protocol/http/runs.ts";
+import type { TimelineOut, WorkersOut } from "../../../protocol/http/runs.ts";
+import { groupsMax, mergedGroups, mergedWarnings, tooManyGroups } from "../../../protocol/http/queries.ts";
+import type { FoundRunsOut, RunCountOut } from "../../../protocol/http/queries.ts";
+import type { Duration } from "../../values/duration.ts";
+import { summed } from "../../../runs/views/totals.ts";
+import type { Codecs } from "../../values/codecs/codec.ts";
+import { decodeValues, encodeText } from "../../values/codecs/encoded-values.ts";
+import { ignoring, SlctError } from "../../values/errors.ts";
+import type { Access } from "./access.ts";
+import { sleep } from "../clock.ts";
+import { store } from "../../values/stored/json.ts";
+import { storedHeaders, type Started } from "../../values/start.ts";
+import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "../http/request.ts";
+import { runPath, pageMax } from "../../../protocol/http/paths.ts";
+import { acceptedOf, planIn, repair, retryOf, type ResumeOptions, type RetryRunOptions } from "./repairs.ts";
+import { sendToRun } from "./routes.ts";
+import { encodedRuns, repairsHere } from "./encoded.ts";
+import { signalBodyOf } from "./inboxes.ts";
+import { isReached } from "../../../runs/views/summary.ts";
+import type { Action, BriefOut } from "../../../protocol/http/runs.ts";
+import { listQuery, type ListStatesOptions } from "../states/states.ts";
 
 /** The ID of a run, or what `start` has returned. */
 export type RunRef = string | { readonly id: string };

@@ -1,31 +1,31 @@
 /** Starts runs. The node builds a run from the body that this file makes, and compares it with one that exists. */
-import { fingerprinted } from "../../../migrations/runs/values.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { fingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { inboxChannel } from "../../../protocol/names.js";
-import { runPath } from "../../../protocol/http/paths.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { BriefOut } from "../../../protocol/http/runs.js";
-import type { HistoryLink } from "../../../runs/format/values/history.js";
-import { taskOf, type RunningData } from "../../../runs/format/run.js";
-import type { Start } from "../../../runs/format/start.js";
-import { writeSent, writeShared } from "../../values/codecs/coding.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import { intercept } from "../../values/intercept.js";
-import { storedInput, inputOf, toStored } from "../../values/stored/json.js";
-import { runIdOf, type DefinitionRef } from "../../values/reference.js";
-import { applySchema } from "../../values/schemas.js";
-import { sending } from "../../values/stored/size.js";
-import { newData, newSpawn, refOf, type MessageRef, type RunOptions } from "../../values/start.js";
-import type { Spawn, Started } from "../../values/start.js";
-import type * as web from "../../values/web.js";
-import { codingOf, type Access } from "./access.js";
-import { conflictText } from "../../../runs/format/values/input-hash.js";
-import { encodedRuns } from "./encoded.js";
-import { historyOption } from "./histories.js";
-import { checkUpload } from "./plain-uploads.js";
-import type { CallOptions } from "../http/request.js";
-import { sendToRun } from "./routes.js";
+import { fingerprinted } from "../../../migrations/runs/values.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { fingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { inboxChannel } from "../../../protocol/names.ts";
+import { runPath } from "../../../protocol/http/paths.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { BriefOut } from "../../../protocol/http/runs.ts";
+import type { HistoryLink } from "../../../runs/format/values/history.ts";
+import { taskOf, type RunningData } from "../../../runs/format/run.ts";
+import type { Start } from "../../../runs/format/start.ts";
+import { writeSent, writeShared } from "../../values/codecs/coding.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import { intercept } from "../../values/intercept.ts";
+import { storedInput, inputOf, toStored } from "../../values/stored/json.ts";
+import { runIdOf, type DefinitionRef } from "../../values/reference.ts";
+import { applySchema } from "../../values/schemas.ts";
+import { sending } from "../../values/stored/size.ts";
+import { newData, newSpawn, refOf, type MessageRef, type RunOptions } from "../../values/start.ts";
+import type { Spawn, Started } from "../../values/start.ts";
+import type * as web from "../../values/web.ts";
+import { codingOf, type Access } from "./access.ts";
+import { conflictText } from "../../../runs/format/values/input-hash.ts";
+import { encodedRuns } from "./encoded.ts";
+import { historyOption } from "./histories.ts";
+import { checkUpload } from "./plain-uploads.ts";
+import type { CallOptions } from "../http/request.ts";
+import { sendToRun } from "./routes.ts";
 
 /** Options of the start of a run. */
 export interface StartOptions extends RunOptions {

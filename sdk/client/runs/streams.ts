@@ -2,22 +2,22 @@
  * Reads what the steps of a run publish. The values are stored in batches, and each batch is the value of a closed
  * channel.
  */
-import { runPath } from "../../../protocol/http/paths.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { partOf, resultChannel } from "../../../protocol/frozen/names.js";
-import { streamChannel } from "../../../protocol/names.js";
-import { batchMax, type Batch } from "../../../runs/format/run.js";
-import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../../runs/format/values/streams.js";
-import type { Provenance, StreamOut, StreamValueOut } from "../../../runs/format/values/streams.js";
-import { passing } from "../../values/stored/json.js";
-import { receiving, recv } from "../../values/cases.js";
-import { validateStored } from "../../values/channel.js";
-import { decode } from "../../values/codecs/codec.js";
-import { decodeValues } from "../../values/codecs/encoded-values.js";
-import { ignoring, SlctError } from "../../values/errors.js";
-import { topicName, type Topic } from "../../values/topics.js";
-import type { Access } from "./access.js";
-import type { CallOptions } from "../http/request.js";
+import { runPath } from "../../../protocol/http/paths.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { partOf, resultChannel } from "../../../protocol/frozen/names.ts";
+import { streamChannel } from "../../../protocol/names.ts";
+import { batchMax, type Batch } from "../../../runs/format/run.ts";
+import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../../runs/format/values/streams.ts";
+import type { Provenance, StreamOut, StreamValueOut } from "../../../runs/format/values/streams.ts";
+import { passing } from "../../values/stored/json.ts";
+import { receiving, recv } from "../../values/cases.ts";
+import { validateStored } from "../../values/channel.ts";
+import { decode } from "../../values/codecs/codec.ts";
+import { decodeValues } from "../../values/codecs/encoded-values.ts";
+import { ignoring, SlctError } from "../../values/errors.ts";
+import { topicName, type Topic } from "../../values/topics.ts";
+import type { Access } from "./access.ts";
+import type { CallOptions } from "../http/request.ts";
 
 /** A value of a stream. The values of earlier attempts stay in the stream: {@link supersedes} tells which are void. */
 export interface Published<T> extends Provenance {

@@ -1,13 +1,13 @@
 /**
  * Applies the codecs of a client to the values that it sends to channels and receives from them.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { isEncodedChannelValue } from "../../../protocol/encoded-values.js";
-import type { Case } from "../../values/cases.js";
-import type { Codecs } from "../../values/codecs/codec.js";
-import { decodeValues, encodeSent } from "../../values/codecs/encoded-values.js";
-import { SlctError } from "../../values/errors.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { isEncodedChannelValue } from "../../../protocol/encoded-values.ts";
+import type { Case } from "../../values/cases.ts";
+import type { Codecs } from "../../values/codecs/codec.ts";
+import { decodeValues, encodeSent } from "../../values/codecs/encoded-values.ts";
+import { SlctError } from "../../values/errors.ts";
 
 /** A send is encoded once, so that all requests of a long wait have the same body. */
 export async function encodeCases(codecs: Codecs, cases: readonly Case<unknown>[]): Promise<readonly Case<unknown>[]> {

@@ -1,7 +1,7 @@
 /**
  * Calls of `/channel` and `/select`: channels, and sends, receives and selects without a state.
  */
-import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../../protocol/http/responses.js";
+import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../../protocol/http/responses.ts";
 import {
   readSelected,
   recv,
@@ -10,17 +10,17 @@ import {
   type CaseOptions,
   type Cases,
   type Selected,
-} from "../../values/cases.js";
-import { nameOf, type ChannelLike, type EndOf } from "../../values/channel.js";
-import type { Codecs } from "../../values/codecs/codec.js";
-import { encodeSent } from "../../values/codecs/encoded-values.js";
-import { decodeResult, encodeCases } from "./channel-values.js";
-import { durationMs, isLimit, unambiguous, type Duration } from "../../values/duration.js";
-import { toStored } from "../../values/stored/json.js";
-import { SlctError } from "../../values/errors.js";
-import { endOfLeg, inLegs, pages } from "../http/request.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "../http/request.js";
+} from "../../values/cases.ts";
+import { nameOf, type ChannelLike, type EndOf } from "../../values/channel.ts";
+import type { Codecs } from "../../values/codecs/codec.ts";
+import { encodeSent } from "../../values/codecs/encoded-values.ts";
+import { decodeResult, encodeCases } from "./channel-values.ts";
+import { durationMs, isLimit, unambiguous, type Duration } from "../../values/duration.ts";
+import { toStored } from "../../values/stored/json.ts";
+import { SlctError } from "../../values/errors.ts";
+import { endOfLeg, inLegs, pages } from "../http/request.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "../http/request.ts";
 
 /** Options of a send or receive. */
 export interface WaitOptions extends Omit<MutationOptions, "requestId">, CaseOptions {

@@ -3,13 +3,13 @@
  *
  * The stream uses the WHATWG event-stream format (server-sent events).
  */
-import type { EventOut, EventsOut, ProblemOut } from "../../../protocol/http/responses.js";
-import { sleep } from "../clock.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import type { Duration } from "../../values/duration.js";
-import { legOf, type ReadOptions, type Requester } from "../http/request.js";
-import { problemError } from "../http/refusal.js";
-import type * as web from "../../values/web.js";
+import type { EventOut, EventsOut, ProblemOut } from "../../../protocol/http/responses.ts";
+import { sleep } from "../clock.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import type { Duration } from "../../values/duration.ts";
+import { legOf, type ReadOptions, type Requester } from "../http/request.ts";
+import { problemError } from "../http/refusal.ts";
+import type * as web from "../../values/web.ts";
 
 /** Options of one page of events. */
 export interface ListEventsOptions extends ReadOptions {

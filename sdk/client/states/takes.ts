@@ -5,21 +5,21 @@
  * dies, the lease expires and the state is paused. That revokes the permit, because it came after the delivery and no
  * commit has confirmed it.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut, StateOut } from "../../../protocol/http/responses.js";
-import { parseBound } from "../../../protocol/limits.js";
-import type { BoundBody, CaseBody, LimitBody } from "../../../protocol/http/requests.js";
-import { readSelected, type Cases, type ComputedCases, type Selected } from "../../values/cases.js";
-import { selectComputed } from "../../values/computed-cases.js";
-import { durationMs, limitMs, type Duration } from "../../values/duration.js";
-import { ignoring, SlctError } from "../../values/errors.js";
-import { selectOf, type Place } from "../../values/take.js";
-import type { Codecs } from "../../values/codecs/codec.js";
-import { decodeResult, encodeCases } from "./channel-values.js";
-import type { ChannelCalls, SelectOptions } from "./channels.js";
-import type { Clock } from "../clock.js";
-import { randomHex, type CallOptions } from "../http/request.js";
-import type { StateCalls } from "./states.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut, StateOut } from "../../../protocol/http/responses.ts";
+import { parseBound } from "../../../protocol/limits.ts";
+import type { BoundBody, CaseBody, LimitBody } from "../../../protocol/http/requests.ts";
+import { readSelected, type Cases, type ComputedCases, type Selected } from "../../values/cases.ts";
+import { selectComputed } from "../../values/computed-cases.ts";
+import { durationMs, limitMs, type Duration } from "../../values/duration.ts";
+import { ignoring, SlctError } from "../../values/errors.ts";
+import { selectOf, type Place } from "../../values/take.ts";
+import type { Codecs } from "../../values/codecs/codec.ts";
+import { decodeResult, encodeCases } from "./channel-values.ts";
+import type { ChannelCalls, SelectOptions } from "./channels.ts";
+import type { Clock } from "../clock.ts";
+import { randomHex, type CallOptions } from "../http/request.ts";
+import type { StateCalls } from "./states.ts";
 
 /** Options of `client.putLimit`. */
 export interface PutLimitOptions extends CallOptions {

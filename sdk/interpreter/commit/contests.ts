@@ -6,13 +6,13 @@
  * for nothing more, and the select's own cases at shared channels are muted. Timers, signals and steps among the cases can
  * still end the select. The code sees nothing of all this, so a replay need not know when it has happened.
  */
-import { readAs } from "../../../runs/format/format.js";
-import type { JournalEntry, Received } from "../../../runs/format/run.js";
-import { handoverIn } from "../../../runs/rules/unread-values.js";
-import { withFailedIterations } from "../../../runs/rules/rewind/values.js";
-import type { Contest, OpenSelect } from "../open.js";
-import type { Run } from "../run.js";
-import { ensureWithdrawn } from "./unstored.js";
+import { readAs } from "../../../runs/format/format.ts";
+import type { JournalEntry, Received } from "../../../runs/format/run.ts";
+import { handoverIn } from "../../../runs/rules/unread-values.ts";
+import { withFailedIterations } from "../../../runs/rules/rewind/values.ts";
+import type { Contest, OpenSelect } from "../open.ts";
+import type { Run } from "../run.ts";
+import { ensureWithdrawn } from "./unstored.ts";
 
 /** @param branches the operations of the branches among the cases of the select */
 export function beginContest(run: Run, select: OpenSelect, branches: readonly string[]): void {

@@ -2,15 +2,15 @@
  * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the
  * limits, so only the service can tell what is too much.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import { stepNameIn } from "../../../runs/format/operation.js";
-import { runOf, type JournalEntry } from "../../../runs/format/run.js";
-import { isLasting, SlctError } from "../../values/errors.js";
-import { shelvedIn } from "../../values/stored/shelf.js";
-import { isOfStore, sizeText } from "../../values/stored/size.js";
-import { measure } from "../../values/stored/walk.js";
-import type { Commit } from "./commit.js";
-import type { Effect } from "./unstored.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { stepNameIn } from "../../../runs/format/operation.ts";
+import { runOf, type JournalEntry } from "../../../runs/format/run.ts";
+import { isLasting, SlctError } from "../../values/errors.ts";
+import { shelvedIn } from "../../values/stored/shelf.ts";
+import { isOfStore, sizeText } from "../../values/stored/size.ts";
+import { measure } from "../../values/stored/walk.ts";
+import type { Commit } from "./commit.ts";
+import type { Effect } from "./unstored.ts";
 
 interface Part {
   readonly name: string;

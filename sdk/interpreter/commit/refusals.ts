@@ -4,26 +4,26 @@
  * Most remedies execute the code again from what is stored, with one thing changed. Steps that have ended do not run
  * again.
  */
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { fingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { isOperation } from "../../../runs/format/format.js";
-import type { MakeBody } from "../../../protocol/http/requests.js";
-import type { JournalEntry, RunningData, WrittenError } from "../../../runs/format/run.js";
-import { SlctError, writeError, isLasting, isSlctError } from "../../values/errors.js";
-import { isStranded } from "../replay/agenda.js";
-import type { Commit, Outgoing } from "./commit.js";
-import { Journal } from "../replay/journal.js";
-import { bytesOf, fullestPart, isAboutValues, tooMany, type Sent } from "./payload.js";
-import { canJoinPartialCommits } from "./parts.js";
-import { plainRequestOf, type NamedStart, type Request } from "./request.js";
-import { isBuiltIn, type Origin } from "../origin.js";
-import type { Effect } from "./unstored.js";
-import { keptValuesOf, type Run } from "../run.js";
-import { moveOf } from "../replay/since.js";
-import { isAtMostOnce } from "../open.js";
-import { packRetries, unpackRetries } from "../../../runs/format/failed-steps.js";
-import { lostRetry, type DueStep } from "../steps/steps.js";
-import { attemptsMade, lostEntry } from "../../../runs/format/attempts.js";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { fingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { isOperation } from "../../../runs/format/format.ts";
+import type { MakeBody } from "../../../protocol/http/requests.ts";
+import type { JournalEntry, RunningData, WrittenError } from "../../../runs/format/run.ts";
+import { SlctError, writeError, isLasting, isSlctError } from "../../values/errors.ts";
+import { isStranded } from "../replay/agenda.ts";
+import type { Commit, Outgoing } from "./commit.ts";
+import { Journal } from "../replay/journal.ts";
+import { bytesOf, fullestPart, isAboutValues, tooMany, type Sent } from "./payload.ts";
+import { canJoinPartialCommits } from "./parts.ts";
+import { plainRequestOf, type NamedStart, type Request } from "./request.ts";
+import { isBuiltIn, type Origin } from "../origin.ts";
+import type { Effect } from "./unstored.ts";
+import { keptValuesOf, type Run } from "../run.ts";
+import { moveOf } from "../replay/since.ts";
+import { isAtMostOnce } from "../open.ts";
+import { packRetries, unpackRetries } from "../../../runs/format/failed-steps.ts";
+import { lostRetry, type DueStep } from "../steps/steps.ts";
+import { attemptsMade, lostEntry } from "../../../runs/format/attempts.ts";
 
 export type Refusal =
   /**

@@ -1,10 +1,10 @@
 /**
  * What has happened to a run since its last commit. commit.ts turns it into the next one.
  */
-import type { CloseItem, MakeBody } from "../../../protocol/http/requests.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import type { Spawn } from "../../values/start.js";
+import type { CloseItem, MakeBody } from "../../../protocol/http/requests.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import type { JournalEntry, RunningData } from "../../../runs/format/run.ts";
+import type { Spawn } from "../../values/start.ts";
 
 /** Most commits have only results and the ends of steps. So each other list is made with its first member. */
 export interface Changes {

@@ -8,30 +8,30 @@
  *
  * A run with an unfinished protected scope stays paused, because its interruption has to wait for that scope.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { endOf } from "../../../runs/format/end.js";
-import { factsOf, readAs, writeRun } from "../../../runs/format/format.js";
-import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { endOf } from "../../../runs/format/end.ts";
+import { factsOf, readAs, writeRun } from "../../../runs/format/format.ts";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
 import {
   marks,
   startSelect,
   type JournalEntry,
   type RunningData,
   type WrittenError,
-} from "../../../runs/format/run.js";
-import { shortError } from "../../../runs/format/values/shorten.js";
-import { interruptionError } from "../../../runs/format/start.js";
-import { refusedBy, unreadValuesOf } from "../../../runs/rules/unread-values.js";
-import { droppedOf, signalsIn } from "../../../runs/views/unread.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { unlessEmpty } from "../commit/data.js";
-import { entryOf } from "../replay/journal.js";
-import { hasUnfinishedScope } from "./protected-scopes.js";
-import { rescuedData, withGiven, type Loss } from "../commit/refusals.js";
-import { requestOf, type Request, type Setting } from "../commit/request.js";
-import { isBuiltIn } from "../origin.js";
-import type { Run } from "../run.js";
+} from "../../../runs/format/run.ts";
+import { shortError } from "../../../runs/format/values/shorten.ts";
+import { interruptionError } from "../../../runs/format/start.ts";
+import { refusedBy, unreadValuesOf } from "../../../runs/rules/unread-values.ts";
+import { droppedOf, signalsIn } from "../../../runs/views/unread.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { unlessEmpty } from "../commit/data.ts";
+import { entryOf } from "../replay/journal.ts";
+import { hasUnfinishedScope } from "./protected-scopes.ts";
+import { rescuedData, withGiven, type Loss } from "../commit/refusals.ts";
+import { requestOf, type Request, type Setting } from "../commit/request.ts";
+import { isBuiltIn } from "../origin.ts";
+import type { Run } from "../run.ts";
 
 /** The data and results from which a worker ends a run whose code it cannot execute. */
 export interface Wreck {

@@ -6,21 +6,21 @@
  * The later compensations get their recorded results under their old operations. At the end, the postponed one has
  * another turn, in which it continues. So nothing that has finished executes again.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { exchangeIn } from "../../../runs/rules/rewind/values.js";
-import { errorOf } from "../../../runs/format/format.js";
-import { owedMark, type OwedMark } from "../../../runs/format/repairs/owed.js";
-import { marks, type Notes, type WrittenError } from "../../../runs/format/run.js";
-import { shortError } from "../../../runs/format/values/shorten.js";
-import { appendEntry } from "../replay/append.js";
-import { amendEntry } from "../changes.js";
-import { nowNotes } from "../commit/notes.js";
-import type { Open, OpenLoop } from "../open.js";
-import type { Run } from "../run.js";
-import { ensureCompensation } from "./records.js";
-import type { Scope } from "../scope.js";
-import { epochOf } from "../rewind/epochs.js";
-import { isWork } from "../../../runs/rules/rewind/risks.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { exchangeIn } from "../../../runs/rules/rewind/values.ts";
+import { errorOf } from "../../../runs/format/format.ts";
+import { owedMark, type OwedMark } from "../../../runs/format/repairs/owed.ts";
+import { marks, type Notes, type WrittenError } from "../../../runs/format/run.ts";
+import { shortError } from "../../../runs/format/values/shorten.ts";
+import { appendEntry } from "../replay/append.ts";
+import { amendEntry } from "../changes.ts";
+import { nowNotes } from "../commit/notes.ts";
+import type { Open, OpenLoop } from "../open.ts";
+import type { Run } from "../run.ts";
+import { ensureCompensation } from "./records.ts";
+import type { Scope } from "../scope.ts";
+import { epochOf } from "../rewind/epochs.ts";
+import { isWork } from "../../../runs/rules/rewind/risks.ts";
 
 /**
  * The epoch to which a `p.defer` belongs. Each reset or fork with new keys begins an epoch. A `p.defer` from an epoch

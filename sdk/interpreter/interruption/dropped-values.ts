@@ -5,14 +5,14 @@
  * the payment has been used. If it returned, it could be booked twice. So it counts as handled, and the finding
  * `unread` names it.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { labelOf } from "../../../runs/format/operation.js";
-import { exchangeIn } from "../../../runs/rules/rewind/values.js";
-import type { Open } from "../open.js";
-import { isBuiltIn } from "../origin.js";
-import type { Run } from "../run.js";
-import { branchOf, hasChangedVars, isFinishedWork, isOwnValue, noteDrop } from "./unused-values.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { labelOf } from "../../../runs/format/operation.ts";
+import { exchangeIn } from "../../../runs/rules/rewind/values.ts";
+import type { Open } from "../open.ts";
+import { isBuiltIn } from "../origin.ts";
+import type { Run } from "../run.ts";
+import { branchOf, hasChangedVars, isFinishedWork, isOwnValue, noteDrop } from "./unused-values.ts";
 
 /** Only so many of the last entries of the journal are searched for receives. */
 const entriesMax = 200;

@@ -3,9 +3,9 @@
  *
  * A bug ends the scopes that it passes before it breaks the run, so the open operations do not show that.
  */
-import { interruptionOf, type Run } from "../run.js";
-import { ensureProtection, type Protection } from "./records.js";
-import { hasEnded, type Scope } from "../scope.js";
+import { interruptionOf, type Run } from "../run.ts";
+import { ensureProtection, type Protection } from "./records.ts";
+import { hasEnded, type Scope } from "../scope.ts";
 
 /** A scope of a cleanup or a compensation does not count, because a retry finishes that after the end of the run. */
 export function beginProtected(run: Run, scope: Scope): void {

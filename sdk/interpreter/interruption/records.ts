@@ -1,9 +1,9 @@
 /**
  * The records of a run that has compensations or protected scopes, or whose branches may be stopped with a value.
  */
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import type { Scope } from "../scope.js";
-import type { Branch } from "./cancellation.js";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import type { Scope } from "../scope.ts";
+import type { Branch } from "./cancellation.ts";
 
 /** See compensation.ts. */
 export interface Compensation {

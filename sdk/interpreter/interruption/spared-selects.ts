@@ -6,10 +6,10 @@
  * would take another path, and a compensation could get another idempotency key. So the entry in whose turn the code
  * leaves such a select names it in `sparedSelects`.
  */
-import type { JournalEntry } from "../../../runs/format/run.js";
-import { amendEntry } from "../changes.js";
-import type { Open } from "../open.js";
-import type { Run } from "../run.js";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import { amendEntry } from "../changes.ts";
+import type { Open } from "../open.ts";
+import type { Run } from "../run.ts";
 
 /** For each journal: the position of the last entry that names a select, by the operation of that select. */
 const positions = new WeakMap<readonly JournalEntry[], ReadonlyMap<string, number>>();

@@ -10,23 +10,23 @@
  * gets an error in place of its step can still use the value. So the value returns only if that code ends without more
  * work. Where the table does not decide, the worker warns: see dropped-values.ts.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { replyKeyIn } from "../../../runs/format/ask.js";
-import { readAs } from "../../../runs/format/format.js";
-import { isSharedCase } from "../../../runs/format/offers.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { isInboxOf, isPrivateTo } from "../../../protocol/names.js";
-import { exchangeIn } from "../../../runs/rules/rewind/values.js";
-import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import { amendEntry, noteDecision } from "../changes.js";
-import type { Open } from "../open.js";
-import { isBuiltIn } from "../origin.js";
-import { mayHaveBegunEarlier, type Run } from "../run.js";
-import { ensureUnused, type HeldValue } from "./records.js";
-import { ensureWithdrawn } from "../commit/unstored.js";
-import { ensureTakeover } from "../replay/takeover.js";
-import { storedVars } from "../vars/changes.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { replyKeyIn } from "../../../runs/format/ask.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { isSharedCase } from "../../../runs/format/offers.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { isInboxOf, isPrivateTo } from "../../../protocol/names.ts";
+import { exchangeIn } from "../../../runs/rules/rewind/values.ts";
+import type { JournalEntry, RunningData } from "../../../runs/format/run.ts";
+import { amendEntry, noteDecision } from "../changes.ts";
+import type { Open } from "../open.ts";
+import { isBuiltIn } from "../origin.ts";
+import { mayHaveBegunEarlier, type Run } from "../run.ts";
+import { ensureUnused, type HeldValue } from "./records.ts";
+import { ensureWithdrawn } from "../commit/unstored.ts";
+import { ensureTakeover } from "../replay/takeover.ts";
+import { storedVars } from "../vars/changes.ts";
 
 /** A receive that is more than this many operations back in its branch counts as dealt with. */
 const distanceMax = 20;

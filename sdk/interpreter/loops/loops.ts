@@ -2,10 +2,10 @@
  * The records of `p.loop`. Only the carry, which is the state of the loop, and the entries of the current iteration are
  * kept. The end of an iteration drops everything that it has asked for.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import { readAs } from "../../../runs/format/format.js";
-import { isReceiptChannel, isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../../protocol/names.js";
-import { childTypesIn } from "../../../runs/rules/rewind/children.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { isReceiptChannel, isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../../protocol/names.ts";
+import { childTypesIn } from "../../../runs/rules/rewind/children.ts";
 import {
   receivedByLoops,
   exchangeIn,
@@ -13,7 +13,7 @@ import {
   valuesIn,
   withValues,
   type Values,
-} from "../../../runs/rules/rewind/values.js";
+} from "../../../runs/rules/rewind/values.ts";
 import type {
   FailedIteration,
   JournalEntry,
@@ -21,26 +21,26 @@ import type {
   Received,
   Stored,
   WrittenError,
-} from "../../../runs/format/run.js";
-import { shelvedIn } from "../../values/stored/shelf.js";
-import { keepCutOffValues } from "../commit/handovers.js";
-import { hasHandedOver, isInContest } from "../commit/contests.js";
-import { appendEntry } from "../replay/append.js";
-import { enterIteration, timeOf, unknownValues } from "../clock.js";
-import { epochIn, epochOf } from "../rewind/epochs.js";
-import { endFirstTurn, moveFirstTurns, varsOfEnd, varsOfIteration } from "../vars/loops.js";
-import { endMessages } from "../steps/messages.js";
-import type { Named, OpenLoop } from "../open.js";
-import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "../operations.js";
-import { countInCommit } from "../commit/parts.js";
-import { isBuiltIn } from "../origin.js";
-import { isCancelled, type Run } from "../run.js";
-import { isDroppedByFailure } from "../commit/unstored.js";
-import { ensureLoops } from "./records.js";
-import { newScope, type Scope } from "../scope.js";
-import { seenVarsOf } from "../vars/seen.js";
-import { forgetOlderWays } from "../replay/since.js";
-import { notePast, nowNotes, spanNotes } from "../commit/notes.js";
+} from "../../../runs/format/run.ts";
+import { shelvedIn } from "../../values/stored/shelf.ts";
+import { keepCutOffValues } from "../commit/handovers.ts";
+import { hasHandedOver, isInContest } from "../commit/contests.ts";
+import { appendEntry } from "../replay/append.ts";
+import { enterIteration, timeOf, unknownValues } from "../clock.ts";
+import { epochIn, epochOf } from "../rewind/epochs.ts";
+import { endFirstTurn, moveFirstTurns, varsOfEnd, varsOfIteration } from "../vars/loops.ts";
+import { endMessages } from "../steps/messages.ts";
+import type { Named, OpenLoop } from "../open.ts";
+import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "../operations.ts";
+import { countInCommit } from "../commit/parts.ts";
+import { isBuiltIn } from "../origin.ts";
+import { isCancelled, type Run } from "../run.ts";
+import { isDroppedByFailure } from "../commit/unstored.ts";
+import { ensureLoops } from "./records.ts";
+import { newScope, type Scope } from "../scope.ts";
+import { seenVarsOf } from "../vars/seen.ts";
+import { forgetOlderWays } from "../replay/since.ts";
+import { notePast, nowNotes, spanNotes } from "../commit/notes.ts";
 
 /**
  * The most characters of JSON in a failed iteration that is kept for a retry. A retry begins a larger iteration again.

@@ -4,8 +4,8 @@
  * A retry removes the failures of items that had ended, so these items take places in the window again. An item that the
  * journal knows therefore begins even if the window is full. Its steps then wait until the window has room for it.
  */
-import type { OpenMap, Maps } from "./records.js";
-import type { Run } from "../run.js";
+import type { OpenMap, Maps } from "./records.ts";
+import type { Run } from "../run.ts";
 
 /** The open map and the number of the item that contain this operation, if that item has not begun. */
 function comingItemOf({ maps }: Run, op: string): { readonly map: OpenMap; readonly item: number } | undefined {

@@ -4,13 +4,13 @@
  * A replay must start each item at the same moment as the first time, whatever concurrency the code gives now. So the
  * journal has the concurrency at the start of the map `5`, and `5.0.40` has a change after 40 items had ended.
  */
-import { appendEntry } from "../replay/append.js";
-import type { Named } from "../open.js";
-import { nowNotes } from "../commit/notes.js";
-import { nameOperation } from "../operations.js";
-import { ensureMaps, type OpenMap } from "./records.js";
-import type { Run } from "../run.js";
-import { newScope, type Scope } from "../scope.js";
+import { appendEntry } from "../replay/append.ts";
+import type { Named } from "../open.ts";
+import { nowNotes } from "../commit/notes.ts";
+import { nameOperation } from "../operations.ts";
+import { ensureMaps, type OpenMap } from "./records.ts";
+import type { Run } from "../run.ts";
+import { newScope, type Scope } from "../scope.ts";
 
 /**
  * The most maps whose counts a run notes, because each commit repeats them. Beyond that, the smallest map loses its

@@ -1,9 +1,9 @@
 /**
  * The records of a run that uses `p.loop` or `p.map`.
  */
-import type { LoopFrame, MapNote, RunningData } from "../../../runs/format/run.js";
-import type { Scope } from "../scope.js";
-import { newLoopVars, type LoopVars } from "../vars/records.js";
+import type { LoopFrame, MapNote, RunningData } from "../../../runs/format/run.ts";
+import type { Scope } from "../scope.ts";
+import { newLoopVars, type LoopVars } from "../vars/records.ts";
 
 export interface Loops {
   /** The running loops, by operation. Each commit stores them. */

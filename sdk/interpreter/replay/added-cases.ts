@@ -2,15 +2,15 @@
  * New code may add cases to a select that the run has reached. An open select is then replaced, and its timers keep
  * their times. A select that has fired gives the code the same case as before, at its new position.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { readAs } from "../../../runs/format/format.js";
-import { labelOfCase, parseLabel, type CaseShape } from "../../../runs/format/operation.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import type { OpenSelect } from "../open.js";
-import type { Run } from "../run.js";
-import { moveOf } from "./since.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { labelOfCase, parseLabel, type CaseShape } from "../../../runs/format/operation.ts";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import type { OpenSelect } from "../open.ts";
+import type { Run } from "../run.ts";
+import { moveOf } from "./since.ts";
 
 /** A timer is set when its commit is stored, so it is due a little later than the worker has noted. */
 const toleranceMs = 5000;

@@ -1,12 +1,12 @@
 /**
  * The only way to add an entry to the journal of a run. It also marks the change, so that no caller can forget that.
  */
-import type { JournalEntry } from "../../../runs/format/run.js";
-import { noteDecision } from "../changes.js";
-import type { Journal } from "./journal.js";
-import { countInCommit, makeRoom } from "../commit/parts.js";
-import { ensureOutside, type Effect } from "../commit/unstored.js";
-import type { Run } from "../run.js";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import { noteDecision } from "../changes.ts";
+import type { Journal } from "./journal.ts";
+import { countInCommit, makeRoom } from "../commit/parts.ts";
+import { ensureOutside, type Effect } from "../commit/unstored.ts";
+import type { Run } from "../run.ts";
 
 /** Where an entry comes from. That decides whether a step may begin before the entry is stored. */
 export type EntrySource =

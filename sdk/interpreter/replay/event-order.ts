@@ -11,19 +11,19 @@
  *
  * A timer never waits for a step, because it may be the timeout of that step.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { readAs } from "../../../runs/format/format.js";
-import { handoverIn } from "../../../runs/rules/unread-values.js";
-import { exchangeIn } from "../../../runs/rules/rewind/values.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import { instantMs } from "../../values/cases.js";
-import { amendEntry } from "../changes.js";
-import type { OpenSelect } from "../open.js";
-import { arrivedResult, interruptSelect, overtake } from "../operations.js";
-import { hasQuirk, type Run } from "../run.js";
-import { endedAtOf } from "../steps/steps.js";
-import { sentAtOf } from "./takeover.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { handoverIn } from "../../../runs/rules/unread-values.ts";
+import { exchangeIn } from "../../../runs/rules/rewind/values.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import { instantMs } from "../../values/cases.ts";
+import { amendEntry } from "../changes.ts";
+import type { OpenSelect } from "../open.ts";
+import { arrivedResult, interruptSelect, overtake } from "../operations.ts";
+import { hasQuirk, type Run } from "../run.ts";
+import { endedAtOf } from "../steps/steps.ts";
+import { sentAtOf } from "./takeover.ts";
 
 /** A select that fires within this time may have found its case ready, so its time is not that of its event. */
 const promptMsMax = 1000;

@@ -4,11 +4,11 @@
  * The service must know of a step before it begins, so that new code cannot take its idempotency key. The commit that
  * begins the wait names the guessed steps in `next`. A step that was not guessed costs a further write.
  */
-import { readAs } from "../../../runs/format/format.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import type { JournalView } from "./journal.js";
-import type { Named } from "../open.js";
-import type { Run } from "../run.js";
+import { readAs } from "../../../runs/format/format.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import type { JournalView } from "./journal.ts";
+import type { Named } from "../open.ts";
+import type { Run } from "../run.ts";
 
 /** A step that the run has begun after a wait at least twice. */
 interface Repeated {

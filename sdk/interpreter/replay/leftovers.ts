@@ -4,19 +4,19 @@
  * The code executes as a probe, which continues where another replay would break: it skips a name whose record differs,
  * and ignores an entry for which the code does not wait. sdk/worker/repairs/leftovers.ts drives these probes.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { packRetries, unpackRetries } from "../../../runs/format/failed-steps.js";
-import { closedChannelOf, isOperation } from "../../../runs/format/format.js";
-import { parseLabel } from "../../../runs/format/operation.js";
-import { marks, readRetrySelect, type JournalEntry, type RunningData } from "../../../runs/format/run.js";
-import { rollBack } from "../../../runs/rules/rewind/rollback.js";
-import { exchangeIn, inOrder } from "../../../runs/rules/rewind/values.js";
-import { hasCompensated, mayContinue } from "../commit/commit.js";
-import { dataOf } from "../commit/data.js";
-import { isInComingItem } from "../loops/map-window.js";
-import { outcomeOf, type Run } from "../run.js";
-import type { Origin } from "../origin.js";
-import { hasFixedNames, type Scope } from "../scope.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { packRetries, unpackRetries } from "../../../runs/format/failed-steps.ts";
+import { closedChannelOf, isOperation } from "../../../runs/format/format.ts";
+import { parseLabel } from "../../../runs/format/operation.ts";
+import { marks, readRetrySelect, type JournalEntry, type RunningData } from "../../../runs/format/run.ts";
+import { rollBack } from "../../../runs/rules/rewind/rollback.ts";
+import { exchangeIn, inOrder } from "../../../runs/rules/rewind/values.ts";
+import { hasCompensated, mayContinue } from "../commit/commit.ts";
+import { dataOf } from "../commit/data.ts";
+import { isInComingItem } from "../loops/map-window.ts";
+import { outcomeOf, type Run } from "../run.ts";
+import type { Origin } from "../origin.ts";
+import { hasFixedNames, type Scope } from "../scope.ts";
 
 /** The part of an origin that tells what a run has done. */
 export type Records = Pick<Origin, "data" | "registered" | "mayHaveBegun">;

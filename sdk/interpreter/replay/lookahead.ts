@@ -3,16 +3,16 @@
  *
  * Nothing that is stored depends on this: the run gets its results one by one, and the host checks each guess.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { readAs } from "../../../runs/format/format.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import { newEpoch } from "../rewind/epochs.js";
-import { entryOf } from "./journal.js";
-import type { Run } from "../run.js";
-import { moveOf } from "./since.js";
-import type { AttemptEnd } from "../steps/steps.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import { newEpoch } from "../rewind/epochs.ts";
+import { entryOf } from "./journal.ts";
+import type { Run } from "../run.ts";
+import { moveOf } from "./since.ts";
+import type { AttemptEnd } from "../steps/steps.ts";
 
 export type ArrivedEnd = Pick<AttemptEnd, "op" | "result">;
 

@@ -5,12 +5,12 @@
  * A call has no operation and no entry, so it can be deleted later. Only the move of a run to a newer version notes
  * something: the calls that the run had passed. The move ends with its first commit, and no step begins before that.
  */
-import type { RunningData } from "../../../runs/format/run.js";
-import { isOlder } from "../../../protocol/serves.js";
-import type { Move } from "../origin.js";
-import type { OlderWay } from "../rewind/probe.js";
-import type { Run } from "../run.js";
-import { lastOp, type Scope } from "../scope.js";
+import type { RunningData } from "../../../runs/format/run.ts";
+import { isOlder } from "../../../protocol/serves.ts";
+import type { Move } from "../origin.ts";
+import type { OlderWay } from "../rewind/probe.ts";
+import type { Run } from "../run.ts";
+import { lastOp, type Scope } from "../scope.ts";
 
 export function takesNewWay(run: Run, scope: Scope, version: string): boolean {
   const at = lastOp(scope);

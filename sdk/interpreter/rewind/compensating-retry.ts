@@ -7,15 +7,15 @@
  *
  * The code gets no error for such an operation, because it may still have to register the compensation of earlier work.
  */
-import { cancelChannel, cancelSelect } from "../../../protocol/frozen/names.js";
-import { readAs } from "../../../runs/format/format.js";
-import { compensatingText } from "../../../runs/format/repairs/owed.js";
-import { marks } from "../../../runs/format/run.js";
-import { interruptionError } from "../../../runs/format/start.js";
-import { readError } from "../../values/errors.js";
-import type { Branch } from "../interruption/cancellation.js";
-import { interruptionOf, isSpent, type Run } from "../run.js";
-import type { Effect } from "../commit/unstored.js";
+import { cancelChannel, cancelSelect } from "../../../protocol/frozen/names.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { compensatingText } from "../../../runs/format/repairs/owed.ts";
+import { marks } from "../../../runs/format/run.ts";
+import { interruptionError } from "../../../runs/format/start.ts";
+import { readError } from "../../values/errors.ts";
+import type { Branch } from "../interruption/cancellation.ts";
+import { interruptionOf, isSpent, type Run } from "../run.ts";
+import type { Effect } from "../commit/unstored.ts";
 
 /** Whether the run only compensates, and this branch does not know yet of the interruption in its journal. */
 export function isTooLate(run: Run, branch: Branch): boolean {

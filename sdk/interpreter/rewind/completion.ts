@@ -4,16 +4,16 @@
  * The code executes as a probe: without effects, and with no answer where it had failed. Only a person may set work
  * aside, so the run is paused if the code has changed, or if the rewind did not know what had followed from the failure.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { readAs } from "../../../runs/format/format.js";
-import { cancelChannel, cancelSelect } from "../../../protocol/frozen/names.js";
-import { labelOf } from "../../../runs/format/operation.js";
-import { isOwedMark, reopened } from "../../../runs/format/repairs/owed.js";
-import { awaitedIn, childrenIn, type Child } from "../../../runs/rules/rewind/children.js";
-import { withFirstTurnsIn } from "../vars/loops.js";
-import { isWork } from "../../../runs/rules/rewind/risks.js";
-import { inOrder, valuesIn } from "../../../runs/rules/rewind/values.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { cancelChannel, cancelSelect } from "../../../protocol/frozen/names.ts";
+import { labelOf } from "../../../runs/format/operation.ts";
+import { isOwedMark, reopened } from "../../../runs/format/repairs/owed.ts";
+import { awaitedIn, childrenIn, type Child } from "../../../runs/rules/rewind/children.ts";
+import { withFirstTurnsIn } from "../vars/loops.ts";
+import { isWork } from "../../../runs/rules/rewind/risks.ts";
+import { inOrder, valuesIn } from "../../../runs/rules/rewind/values.ts";
 import {
   startSelect,
   type Begun,
@@ -21,12 +21,12 @@ import {
   type JournalEntry,
   type Received,
   type RunningData,
-} from "../../../runs/format/run.js";
-import { SlctError } from "../../values/errors.js";
-import { callsOf } from "../operations.js";
-import { brokenBy, type Run } from "../run.js";
-import type { Origin } from "../origin.js";
-import { hasNewKeys } from "../replay/since.js";
+} from "../../../runs/format/run.ts";
+import { SlctError } from "../../values/errors.ts";
+import { callsOf } from "../operations.ts";
+import { brokenBy, type Run } from "../run.ts";
+import type { Origin } from "../origin.ts";
+import { hasNewKeys } from "../replay/since.ts";
 
 /**
  * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency

@@ -6,9 +6,9 @@
  * it, so a replay of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration
  * notes its epoch too.
  */
-import type { Epoch } from "../../../runs/format/run.js";
-import type { Run } from "../run.js";
-import { begunNow, type Scope } from "../scope.js";
+import type { Epoch } from "../../../runs/format/run.ts";
+import type { Run } from "../run.ts";
+import { begunNow, type Scope } from "../scope.ts";
 
 const firstEpoch: Epoch = {};
 

@@ -1,8 +1,8 @@
 /**
  * The record of a run whose code executes only to show which operations it asks for: see completion.ts.
  */
-import type { Operation } from "../../../runs/format/operation.js";
-import type { RunningData } from "../../../runs/format/run.js";
+import type { Operation } from "../../../runs/format/operation.ts";
+import type { RunningData } from "../../../runs/format/run.ts";
 
 export interface Probe {
   readonly asked: Map<string, Operation>;

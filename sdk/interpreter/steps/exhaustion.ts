@@ -4,12 +4,12 @@
  * No further step begins, and the running ones come to their end. Then the worker pauses the state, and commits it with
  * a timer that is due at once. So after any end of the pause, the step is at the end of its backoff and begins.
  */
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { exhaustedReason } from "../../../runs/format/pauses.js";
-import { retrySelect } from "../../../runs/format/run.js";
-import type { Run } from "../run.js";
-import { ensureAttempts } from "./records.js";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { exhaustedReason } from "../../../runs/format/pauses.ts";
+import { retrySelect } from "../../../runs/format/run.ts";
+import type { Run } from "../run.ts";
+import { ensureAttempts } from "./records.ts";
 
 /**
  * The reason for the pause. Undefined if no step is exhausted.

@@ -2,10 +2,10 @@
  * Code in another language interrupts steps by itself, as a `TaskGroup` does when one of its tasks has a bug. That
  * interruption is no outcome for corrected code that lets the step run. The step executes again, with the same key.
  */
-import { errorOf, readAs } from "../../../runs/format/format.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import { isAtMostOnce } from "../open.js";
-import type { Run } from "../run.js";
+import { errorOf, readAs } from "../../../runs/format/format.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import { isAtMostOnce } from "../open.ts";
+import type { Run } from "../run.ts";
 
 /** The message of the error with which such a step ends. */
 export const interruptedText = "it was interrupted";

@@ -5,16 +5,16 @@
  * A signal counts for the operations that its scope, and each scope around it up to the iteration, asks for afterwards.
  * A replay repeats that order. The carry may hold a signal, so those of an iteration also count for the next ones.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { inboxChannel, isInboxOf, scheduleName } from "../../../protocol/names.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import { readAs } from "../../../runs/format/format.js";
-import { storedSignalOf, type JournalEntry, type LoopFrame } from "../../../runs/format/run.js";
-import { isBuiltIn } from "../origin.js";
-import type { Run } from "../run.js";
-import { ensureLoops, type Loops } from "../loops/records.js";
-import type { Scope } from "../scope.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { inboxChannel, isInboxOf, scheduleName } from "../../../protocol/names.ts";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { storedSignalOf, type JournalEntry, type LoopFrame } from "../../../runs/format/run.ts";
+import { isBuiltIn } from "../origin.ts";
+import type { Run } from "../run.ts";
+import { ensureLoops, type Loops } from "../loops/records.ts";
+import type { Scope } from "../scope.ts";
 
 /**
  * Call this when the code asks for a select. From its first new wait for a message on, the keys of a loop follow its

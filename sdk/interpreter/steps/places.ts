@@ -10,15 +10,15 @@
  * lost → new → used → spent          a step has begun with a used place, and the rates have counted a spent one
  * ```
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { readAs } from "../../../runs/format/format.js";
-import type { CaseBody, PatchBody, SelectBody } from "../../../protocol/http/requests.js";
-import { placeName, readRetakeSelect, type JournalEntry, type RunningData } from "../../../runs/format/run.js";
-import { noteFreedPlace } from "../changes.js";
-import type { Open } from "../open.js";
-import { ensurePlaces, type HeldPlace, type Places } from "./records.js";
-import type { Run } from "../run.js";
-import { ensureWithdrawn } from "../commit/unstored.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import type { CaseBody, PatchBody, SelectBody } from "../../../protocol/http/requests.ts";
+import { placeName, readRetakeSelect, type JournalEntry, type RunningData } from "../../../runs/format/run.ts";
+import { noteFreedPlace } from "../changes.ts";
+import type { Open } from "../open.ts";
+import { ensurePlaces, type HeldPlace, type Places } from "./records.ts";
+import type { Run } from "../run.ts";
+import { ensureWithdrawn } from "../commit/unstored.ts";
 
 type Takes = NonNullable<RunningData["takes"]>;
 

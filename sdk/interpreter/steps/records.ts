@@ -1,11 +1,11 @@
 /**
  * The records of a run whose steps fail or end early, and of one that takes places at limits.
  */
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import { unpackRetries } from "../../../runs/format/failed-steps.js";
-import type { AbortedStep, JournalEntry, RunningData, StepRetry } from "../../../runs/format/run.js";
-import type { Effect } from "../commit/unstored.js";
-import type { OpenStep } from "../open.js";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import { unpackRetries } from "../../../runs/format/failed-steps.ts";
+import type { AbortedStep, JournalEntry, RunningData, StepRetry } from "../../../runs/format/run.ts";
+import type { Effect } from "../commit/unstored.ts";
+import type { OpenStep } from "../open.ts";
 
 /** The attempts of steps that have no entry in the journal. Each commit stores them. */
 export interface Attempts {

@@ -6,12 +6,12 @@
  * Steps and selects stay open until then. The start of a child and a close take effect without a wait, so they are
  * postponed: they have no entry in the journal yet, and a replay makes them again.
  */
-import { resultChannel } from "../../../protocol/frozen/names.js";
-import type { SelectBody } from "../../../protocol/http/requests.js";
-import { retakeSelect } from "../../../runs/format/run.js";
-import { hasPlace, isLost, retakesOf, withPlaceName } from "./places.js";
-import type { HeldPlace } from "./records.js";
-import type { Run } from "../run.js";
+import { resultChannel } from "../../../protocol/frozen/names.ts";
+import type { SelectBody } from "../../../protocol/http/requests.ts";
+import { retakeSelect } from "../../../runs/format/run.ts";
+import { hasPlace, isLost, retakesOf, withPlaceName } from "./places.ts";
+import type { HeldPlace } from "./records.ts";
+import type { Run } from "../run.ts";
 
 /** For each branch, the number of its first operation that waits for a lost place. */
 type Barriers = Map<string, number>;

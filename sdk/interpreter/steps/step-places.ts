@@ -4,15 +4,15 @@
  * Such a take has no entry in the journal and no number, so a deployment can add, change or remove the limits of a step
  * under open runs. It is stored like a place that a repaired run must take again, and only its own step waits for it.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { stepTakeEnding } from "../../../protocol/frozen/names.js";
-import type { SelectBody } from "../../../protocol/http/requests.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { placeName, readRetakeSelect, retakeSelect } from "../../../runs/format/run.js";
-import type { OpenStep } from "../open.js";
-import { freePlace, phaseOfStored, retakesOf, withPlaceName } from "./places.js";
-import { ensurePlaces, type HeldPlace, type Places } from "./records.js";
-import type { Run } from "../run.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { stepTakeEnding } from "../../../protocol/frozen/names.ts";
+import type { SelectBody } from "../../../protocol/http/requests.ts";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { placeName, readRetakeSelect, retakeSelect } from "../../../runs/format/run.ts";
+import type { OpenStep } from "../open.ts";
+import { freePlace, phaseOfStored, retakesOf, withPlaceName } from "./places.ts";
+import { ensurePlaces, type HeldPlace, type Places } from "./records.ts";
+import type { Run } from "../run.ts";
 
 /** The most permits that the steps of a run hold or have asked for. A state has at most 1,000 places and 1,024 selects. */
 const needsMax = 512;

@@ -4,12 +4,12 @@
  *
  * Unlike a change of a spilled value, it must also fit a value that parallel code has changed meanwhile.
  */
-import { isSpecial } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { VarChange, VarPath } from "../../../runs/format/run.js";
-import { kindOf, registry } from "../../values/stored/classes.js";
-import { inRun, toStored } from "../../values/stored/json.js";
-import { Kept, lostKey, walk } from "../../values/stored/walk.js";
+import { isSpecial } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { VarChange, VarPath } from "../../../runs/format/run.ts";
+import { kindOf, registry } from "../../values/stored/classes.ts";
+import { inRun, toStored } from "../../values/stored/json.ts";
+import { Kept, lostKey, walk } from "../../values/stored/walk.ts";
 
 export type Members = Record<string, Json>;
 

@@ -4,9 +4,9 @@
  * A replay must change such an object if the loop has changed it, as in `progress.count++`. It must leave the object alone
  * if the loop has put another one in its place, because it may be a constant or a part of the input.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { ReplacedVars, VarPath } from "../../../runs/format/run.js";
-import { hasMembers, isCollection, memberOf, namesIn, setMember, textOf, valueAt, type Members } from "./changes.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { ReplacedVars, VarPath } from "../../../runs/format/run.ts";
+import { hasMembers, isCollection, memberOf, namesIn, setMember, textOf, valueAt, type Members } from "./changes.ts";
 
 /** The lists and objects among the members of a value, by their names. */
 export type ObjectTree = ReadonlyMap<string, { readonly object: Members; readonly inner: ObjectTree }>;

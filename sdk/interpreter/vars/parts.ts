@@ -2,10 +2,10 @@
  * Divides `p.vars` among a loop and the code next to it. A part is a variable, a member of an object, or a member of an
  * item that keeps its position in its list.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { ReplacedVars, VarChange, VarPath } from "../../../runs/format/run.js";
-import { hasMembers, isObject, memberOf, namesIn, textOf, valueAt, type Members } from "./changes.js";
-import { replacedDepthOf } from "./identity.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { ReplacedVars, VarChange, VarPath } from "../../../runs/format/run.ts";
+import { hasMembers, isObject, memberOf, namesIn, textOf, valueAt, type Members } from "./changes.ts";
+import { replacedDepthOf } from "./identity.ts";
 
 /** A loop with more parts than this gets the whole variables. It also keeps at most so many deleted ones. */
 const partsMax = 100;

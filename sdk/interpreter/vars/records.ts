@@ -1,11 +1,11 @@
 /**
  * What a run knows of the changes in `p.vars`.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import type { JournalEntry, LoopFrame, ReplacedVars, VarPath } from "../../../runs/format/run.js";
-import type { StepText } from "../open.js";
-import type { Members } from "./changes.js";
-import type { ObjectTree } from "./identity.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { JournalEntry, LoopFrame, ReplacedVars, VarPath } from "../../../runs/format/run.ts";
+import type { StepText } from "../open.ts";
+import type { Members } from "./changes.ts";
+import type { ObjectTree } from "./identity.ts";
 
 /** The record of a run that has variables: see watch.ts. */
 export interface VarWatch {

@@ -5,21 +5,21 @@
  * has still to repeat its own changes. So a loop next to such code restores only its own parts of the variables. It
  * restores them again where its iteration really began, in case the other code changes them too.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { readAs } from "../../../runs/format/format.js";
-import type { JournalEntry, LoopFrame, ReplacedVars, VarChange } from "../../../runs/format/run.js";
-import { bare, fromStored, passing } from "../../values/stored/json.js";
-import { varsAfterFirstTurn } from "./loops.js";
-import { ensureWatch, type FirstTurns } from "./records.js";
-import type { Run } from "../run.js";
-import { ensureLoops } from "../loops/records.js";
-import { passSeenVars } from "./seen.js";
-import { hasMembers, memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./changes.js";
-import { joinReplaced, replacedDepthOf, replaceWithCopy, turnedInto } from "./identity.js";
-import { changedParts, copiedParts, isWithin, missingParts } from "./parts.js";
-import { sharingOf } from "./sharing.js";
-import { lastCopyOf } from "./watch.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import type { JournalEntry, LoopFrame, ReplacedVars, VarChange } from "../../../runs/format/run.ts";
+import { bare, fromStored, passing } from "../../values/stored/json.ts";
+import { varsAfterFirstTurn } from "./loops.ts";
+import { ensureWatch, type FirstTurns } from "./records.ts";
+import type { Run } from "../run.ts";
+import { ensureLoops } from "../loops/records.ts";
+import { passSeenVars } from "./seen.ts";
+import { hasMembers, memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./changes.ts";
+import { joinReplaced, replacedDepthOf, replaceWithCopy, turnedInto } from "./identity.ts";
+import { changedParts, copiedParts, isWithin, missingParts } from "./parts.ts";
+import { sharingOf } from "./sharing.ts";
+import { lastCopyOf } from "./watch.ts";
 
 /** Gives the variables of the loop the values with which its stored iteration began. */
 export function resumeLoop(run: Run, loop: string): void {

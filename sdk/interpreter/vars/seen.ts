@@ -6,12 +6,12 @@
  * from the last such entry of its iteration, or of the code outside of loops. A replay takes from it only the parts that
  * those loops change, so changed code keeps its own values in all others.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { JournalEntry, SeenVars } from "../../../runs/format/run.js";
-import type { Run } from "../run.js";
-import { ensureLoops } from "../loops/records.js";
-import { changesOf, memberOf, namesIn, withChanges, type Members } from "./changes.js";
-import { lastCopyOf } from "./watch.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { JournalEntry, SeenVars } from "../../../runs/format/run.ts";
+import type { Run } from "../run.ts";
+import { ensureLoops } from "../loops/records.ts";
+import { changesOf, memberOf, namesIn, withChanges, type Members } from "./changes.ts";
+import { lastCopyOf } from "./watch.ts";
 
 /** An entry leaves out a variable whose difference would bring its note above this many characters of JSON. */
 const noteLengthMax = 2048;

@@ -2,10 +2,10 @@
  * Keeps an object that stands in two places of `p.vars` one object in a replay, although JSON has two copies of it. A
  * loop may put a row into a list and into `p.vars.current`, and later code changes it through one of them.
  */
-import type { SharedVar, VarPath } from "../../../runs/format/run.js";
-import type { Run } from "../run.js";
-import { hasMembers, isCollection, setMember, textOf, valueAt, type Members } from "./changes.js";
-import { isWithin } from "./parts.js";
+import type { SharedVar, VarPath } from "../../../runs/format/run.ts";
+import type { Run } from "../run.ts";
+import { hasMembers, isCollection, setMember, textOf, valueAt, type Members } from "./changes.ts";
+import { isWithin } from "./parts.ts";
 
 /**
  * The member of an entry or a frame that lists the shared objects.

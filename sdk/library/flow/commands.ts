@@ -1,12 +1,12 @@
 /**
  * The commands that change a flow while it runs.
  */
-import { Failure } from "../../values/errors.js";
-import { checkGraph, dependants } from "./graph.js";
-import { readMessage, type MessageData } from "./message.js";
-import { find, isReplaced, succeed, type FlowRun, type StepRun } from "./run.js";
-import type { FlowStatus } from "./status.js";
-import type { FlowStep } from "./step.js";
+import { Failure } from "../../values/errors.ts";
+import { checkGraph, dependants } from "./graph.ts";
+import { readMessage, type MessageData } from "./message.ts";
+import { find, isReplaced, succeed, type FlowRun, type StepRun } from "./run.ts";
+import type { FlowStatus } from "./status.ts";
+import type { FlowStep } from "./step.ts";
 
 export type Command =
   | { readonly do: "append"; readonly steps: readonly FlowStep[] }

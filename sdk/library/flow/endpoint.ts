@@ -8,12 +8,12 @@
  * | `chan://name` | sends the input on the channel; the step succeeds when somebody has received it |
  * | `http://…`, `https://…` | posts the input, and returns the response |
  */
-import type { Duration } from "../../values/duration.js";
-import { Failure } from "../../values/errors.js";
-import { checkWorkflowName, type DefinitionRef } from "../../values/reference.js";
-import { storedLimits, type Activity } from "../activity.js";
-import type { RetryPolicy } from "../../workflow/context.js";
-import type { StepInput } from "./message.js";
+import type { Duration } from "../../values/duration.ts";
+import { Failure } from "../../values/errors.ts";
+import { checkWorkflowName, type DefinitionRef } from "../../values/reference.ts";
+import { storedLimits, type Activity } from "../activity.ts";
+import type { RetryPolicy } from "../../workflow/context.ts";
+import type { StepInput } from "./message.ts";
 
 /**
  * Where a step is done, and its limits. `uri` is one of `activity://queue/name` (or `queue.name`),

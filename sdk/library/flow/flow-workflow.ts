@@ -8,23 +8,23 @@
  * Flows of version 1 move to this code while they wait. So from a carry of version 1, an iteration must start the same
  * runs as version 1 did.
  */
-import { encodedErrorMessage } from "../../../protocol/encoded-values.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { Cases, Received } from "../../values/cases.js";
-import { Failure } from "../../values/errors.js";
-import { inboxChannel } from "../../../protocol/names.js";
-import { runIdOf, type DefinitionRef } from "../../values/reference.js";
-import type { LoopContext, Settled } from "../../workflow/context.js";
-import { define, type MigrationValues, type Definition } from "../../workflow/definition.js";
-import { unlessClosed } from "../../workflow/operations/effects.js";
-import type { OwnContext } from "../../workflow/replay/instance.js";
-import { applyCommand, type Command } from "./commands.js";
-import { levelsOf } from "./graph.js";
-import type { FlowReply, MessageData } from "./message.js";
-import { beginSteps, beginCompensation, checkOutput, endRun, endStep, endCompensation } from "./run.js";
-import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.js";
-import { readResponses, stepRef } from "./step-workflow.js";
-import { readSteps, type FlowStep } from "./step.js";
+import { encodedErrorMessage } from "../../../protocol/encoded-values.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { Cases, Received } from "../../values/cases.ts";
+import { Failure } from "../../values/errors.ts";
+import { inboxChannel } from "../../../protocol/names.ts";
+import { runIdOf, type DefinitionRef } from "../../values/reference.ts";
+import type { LoopContext, Settled } from "../../workflow/context.ts";
+import { define, type MigrationValues, type Definition } from "../../workflow/definition.ts";
+import { unlessClosed } from "../../workflow/operations/effects.ts";
+import type { OwnContext } from "../../workflow/replay/instance.ts";
+import { applyCommand, type Command } from "./commands.ts";
+import { levelsOf } from "./graph.ts";
+import type { FlowReply, MessageData } from "./message.ts";
+import { beginSteps, beginCompensation, checkOutput, endRun, endStep, endCompensation } from "./run.ts";
+import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.ts";
+import { readResponses, stepRef } from "./step-workflow.ts";
+import { readSteps, type FlowStep } from "./step.ts";
 
 export interface FlowInput {
   readonly steps: readonly FlowStep[];

@@ -1,16 +1,16 @@
 /**
  * Calls about flows: run, inspect and change them, and save them under names.
  */
-import type { Json, StateOut } from "../../../protocol/http/responses.js";
-import type { Client } from "../../client.js";
-import { durationMs, type Duration } from "../../values/duration.js";
-import { Failure, ignoring, SlctError } from "../../values/errors.js";
-import { prefixOf } from "../../../protocol/names.js";
-import { runIdOf } from "../../values/reference.js";
-import { startSelect } from "../../../runs/format/run.js";
-import type { ResultOptions } from "../../client/runs/workflows.js";
-import { object } from "../object.js";
-import type { AnyDefinition } from "../../workflow/definition.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.ts";
+import type { Client } from "../../client.ts";
+import { durationMs, type Duration } from "../../values/duration.ts";
+import { Failure, ignoring, SlctError } from "../../values/errors.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import { runIdOf } from "../../values/reference.ts";
+import { startSelect } from "../../../runs/format/run.ts";
+import type { ResultOptions } from "../../client/runs/workflows.ts";
+import { object } from "../object.ts";
+import type { AnyDefinition } from "../../workflow/definition.ts";
 import {
   commandWorkflow,
   commandRef,
@@ -18,13 +18,13 @@ import {
   flowRef,
   type FlowInput,
   type FlowOutput,
-} from "./flow-workflow.js";
-import { beginningWith, checkGraph, noStep } from "./graph.js";
-import { messageData, readMessage, type Header, type Message } from "./message.js";
-import type { Command } from "./commands.js";
-import type { FlowStatus } from "./status.js";
-import { stepWorkflow, type CallOptions } from "./step-workflow.js";
-import { checkId, checkSteps, readSaved, readStep, type Flow, type FlowStep } from "./step.js";
+} from "./flow-workflow.ts";
+import { beginningWith, checkGraph, noStep } from "./graph.ts";
+import { messageData, readMessage, type Header, type Message } from "./message.ts";
+import type { Command } from "./commands.ts";
+import type { FlowStatus } from "./status.ts";
+import { stepWorkflow, type CallOptions } from "./step-workflow.ts";
+import { checkId, checkSteps, readSaved, readStep, type Flow, type FlowStep } from "./step.ts";
 
 /** Options of one execution of a flow. */
 export interface ExecuteOptions {

@@ -2,7 +2,7 @@
  * The steps of a flow as a graph. An edge leads from a required step to the one that requires it, and from a step to
  * its fallback.
  */
-import { Failure } from "../../values/errors.js";
+import { Failure } from "../../values/errors.ts";
 
 /** The part of a step that the graph depends on. */
 export interface Node {

@@ -4,10 +4,10 @@
  * After 408, 425, 429 and 5xx the step is retried by its policy. Any other status except 2xx is a failure at once. So
  * is a redirect, because following it would turn a POST into a GET of another page.
  */
-import { Failure, SlctError } from "../../values/errors.js";
-import type { StepContext } from "../../workflow/context.js";
-import { inputText, type Header, type MessageData, type StepInputData } from "./message.js";
-import type * as web from "../../values/web.js";
+import { Failure, SlctError } from "../../values/errors.ts";
+import type { StepContext } from "../../workflow/context.ts";
+import { inputText, type Header, type MessageData, type StepInputData } from "./message.ts";
+import type * as web from "../../values/web.ts";
 
 /** The part of `fetch` that steps need. */
 export type HttpClient = (url: string, init: web.RequestInit) => Promise<web.Response>;

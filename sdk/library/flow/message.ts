@@ -4,12 +4,12 @@
  * The body stays the JSON text that arrived until somebody needs its value. So between two HTTP endpoints it does not
  * change, not even the digits of `1.0` or the order of keys.
  */
-import { parseExactly } from "../../../protocol/forms.js";
-import { plainTextOf } from "../../values/stored/json.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { validate, type StandardSchema } from "../../values/channel.js";
-import { Failure } from "../../values/errors.js";
-import type { WrittenError } from "../../../runs/format/run.js";
+import { parseExactly } from "../../../protocol/forms.ts";
+import { plainTextOf } from "../../values/stored/json.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { validate, type StandardSchema } from "../../values/channel.ts";
+import { Failure } from "../../values/errors.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
 
 /** Names and values that go along with a message, for example a trace ID. */
 export type Header = Readonly<Record<string, string>>;

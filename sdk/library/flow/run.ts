@@ -5,13 +5,13 @@
  * This file does no I/O. Its functions change the {@link FlowRun} that they get, which the workflow keeps as the carry
  * of its loop.
  */
-import { Failure, readError, writeError } from "../../values/errors.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import { traceIn, withoutTrace } from "../../../runs/format/values/trace.js";
-import { noStep } from "./graph.js";
-import { bytesOf, type FlowReply, type MessageData, type StoredInput } from "./message.js";
-import type { FlowStatus } from "./status.js";
-import type { FlowStep } from "./step.js";
+import { Failure, readError, writeError } from "../../values/errors.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import { traceIn, withoutTrace } from "../../../runs/format/values/trace.ts";
+import { noStep } from "./graph.ts";
+import { bytesOf, type FlowReply, type MessageData, type StoredInput } from "./message.ts";
+import type { FlowStatus } from "./status.ts";
+import type { FlowStep } from "./step.ts";
 
 /** A larger response stays with the run of its step, because the flow is stored as a whole at each event. */
 const storedBytesMax = 4096;

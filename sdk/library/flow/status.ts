@@ -3,7 +3,7 @@
  *
  * Words and numbers are those of the `flow` package of the Go framework micro.
  */
-import { Failure } from "../../values/errors.js";
+import { Failure } from "../../values/errors.ts";
 
 /** The statuses of flows and steps, with their numbers. */
 export const flowStatuses = { pending: 0, running: 1, failure: 2, success: 3, aborted: 4, suspend: 5 } as const;

@@ -1,18 +1,18 @@
 /** The workflow that executes one step of a flow: it calls the step's endpoint, within the step's limits. */
-import { admitsAddresses, admitsHost, hostOf, readAllow } from "../../../protocol/addresses.js";
-import { durationText } from "../../../protocol/duration.js";
-import { parseExactly } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { Case, Fired } from "../../values/cases.js";
-import { Failure } from "../../values/errors.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import { toStored } from "../../values/stored/json.js";
-import type { RunContext, Settled, StepContext } from "../../workflow/context.js";
-import { define, type Definition } from "../../workflow/definition.js";
-import { unlessClosed } from "../../workflow/operations/effects.js";
-import { activity } from "../activity.js";
-import { targetOf, type Endpoint, type Target } from "./endpoint.js";
-import { post, type HttpClient } from "./http.js";
+import { admitsAddresses, admitsHost, hostOf, readAllow } from "../../../protocol/addresses.ts";
+import { durationText } from "../../../protocol/duration.ts";
+import { parseExactly } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { Case, Fired } from "../../values/cases.ts";
+import { Failure } from "../../values/errors.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import { toStored } from "../../values/stored/json.ts";
+import type { RunContext, Settled, StepContext } from "../../workflow/context.ts";
+import { define, type Definition } from "../../workflow/definition.ts";
+import { unlessClosed } from "../../workflow/operations/effects.ts";
+import { activity } from "../activity.ts";
+import { targetOf, type Endpoint, type Target } from "./endpoint.ts";
+import { post, type HttpClient } from "./http.ts";
 import {
   inputText,
   responseOf,
@@ -21,7 +21,7 @@ import {
   type StepInput,
   type StepInputData,
   type StoredInput,
-} from "./message.js";
+} from "./message.ts";
 
 export interface StepCall {
   readonly endpoint: Endpoint;

@@ -1,10 +1,10 @@
 /**
  * Steps and flows as plain data, which can be saved, sent and changed.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import { Failure } from "../../values/errors.js";
-import { endpointOf, type Endpoint, type EndpointLike } from "./endpoint.js";
-import { checkGraph, stepsMax } from "./graph.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { Failure } from "../../values/errors.ts";
+import { endpointOf, type Endpoint, type EndpointLike } from "./endpoint.ts";
+import { checkGraph, stepsMax } from "./graph.ts";
 
 /** A step of a flow, as plain data. Made by {@link step}. */
 export interface FlowStep {

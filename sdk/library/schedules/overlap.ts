@@ -3,7 +3,7 @@
  *
  * This file is pure. runs.ts finds out the standing of each run.
  */
-import type { Timetable } from "./timetable.js";
+import type { Timetable } from "./timetable.ts";
 
 /** A run that a schedule has started or queued. */
 export interface Run {

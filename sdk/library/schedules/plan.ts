@@ -1,17 +1,17 @@
 /**
  * Makes the plan of a schedule from the arguments of `set`, and checks them.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import { labelsMax } from "../../../protocol/labels.js";
-import { nearest } from "../../../protocol/near.js";
-import { durationMs, isLimit, unambiguous } from "../../values/duration.js";
-import { fromStored, passing, storedInput } from "../../values/stored/json.js";
-import { wrapped } from "../../values/start.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import type { MessageRef } from "../../values/start.js";
-import type { Target } from "./runs.js";
-import type { Plan } from "./scheduler.js";
-import { checkedTimes, type Timetable } from "./timetable.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import { labelsMax } from "../../../protocol/labels.ts";
+import { nearest } from "../../../protocol/near.ts";
+import { durationMs, isLimit, unambiguous } from "../../values/duration.ts";
+import { fromStored, passing, storedInput } from "../../values/stored/json.ts";
+import { wrapped } from "../../values/start.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import type { MessageRef } from "../../values/start.ts";
+import type { Target } from "./runs.ts";
+import type { Plan } from "./scheduler.ts";
+import { checkedTimes, type Timetable } from "./timetable.ts";
 
 /** The times of a schedule, and what its runs carry. */
 export interface ScheduleOptions extends Timetable {

@@ -2,17 +2,17 @@
  * Workflow code about the runs of a schedule. It finds out their standing, and holds one back until the others have
  * ended.
  */
-import { resultChannel } from "../../../protocol/frozen/names.js";
-import { queuedName } from "../../../runs/format/internal.js";
-import { isTimeOfKey } from "../../../runs/format/schedule-keys.js";
-import { otherwise, recv, type Json } from "../../client.js";
-import { ignoring } from "../../values/errors.js";
-import type { DefinitionRef } from "../../values/reference.js";
-import type { MessageRef, RunOptions } from "../../values/start.js";
-import type { RunContext } from "../../workflow/context.js";
-import { define } from "../../workflow/definition.js";
-import type { OwnContext } from "../../workflow/replay/instance.js";
-import { isAlive, type Run, type RunWithStanding } from "./overlap.js";
+import { resultChannel } from "../../../protocol/frozen/names.ts";
+import { queuedName } from "../../../runs/format/internal.ts";
+import { isTimeOfKey } from "../../../runs/format/schedule-keys.ts";
+import { otherwise, recv, type Json } from "../../client.ts";
+import { ignoring } from "../../values/errors.ts";
+import type { DefinitionRef } from "../../values/reference.ts";
+import type { MessageRef, RunOptions } from "../../values/start.ts";
+import type { RunContext } from "../../workflow/context.ts";
+import { define } from "../../workflow/definition.ts";
+import type { OwnContext } from "../../workflow/replay/instance.ts";
+import { isAlive, type Run, type RunWithStanding } from "./overlap.ts";
 
 /** The workflow to start, as JSON. */
 export type Target = Pick<

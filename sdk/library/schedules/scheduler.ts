@@ -2,22 +2,22 @@
  * A schedule is a keyed object that sends itself a message for its next time. So it needs a worker only when something is
  * due, and cannot start a run twice.
  */
-import { inputOfOldPlan, ofOldPlan } from "../../../migrations/runs/values.js";
-import { lookAtOldRuns, oldRunsOf, releasedHolder, type OldRuns } from "../../../migrations/runs/schedules.js";
-import type { Json } from "../../client.js";
-import { Failure, isSlctError } from "../../values/errors.js";
-import { inputOf, passing, toStored } from "../../values/stored/json.js";
-import type { StoredInput, RunHeaders } from "../../../runs/format/run.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { keySeed, secret } from "../../../runs/format/random.js";
-import { queuedName } from "../../../runs/format/internal.js";
-import { scheduleName } from "../../../protocol/names.js";
-import type { RunOptions } from "../../values/start.js";
-import { unlessClosed } from "../../workflow/operations/effects.js";
-import type { OwnContext } from "../../workflow/replay/instance.js";
-import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
-import { decide, isAlive, listedMax, watched, type Run, type RunWithStanding } from "./overlap.js";
-import { forgottenRuns, holder, lookAt, lookAtAll, type Target } from "./runs.js";
+import { inputOfOldPlan, ofOldPlan } from "../../../migrations/runs/values.ts";
+import { lookAtOldRuns, oldRunsOf, releasedHolder, type OldRuns } from "../../../migrations/runs/schedules.ts";
+import type { Json } from "../../client.ts";
+import { Failure, isSlctError } from "../../values/errors.ts";
+import { inputOf, passing, toStored } from "../../values/stored/json.ts";
+import type { StoredInput, RunHeaders } from "../../../runs/format/run.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { keySeed, secret } from "../../../runs/format/random.ts";
+import { queuedName } from "../../../runs/format/internal.ts";
+import { scheduleName } from "../../../protocol/names.ts";
+import type { RunOptions } from "../../values/start.ts";
+import { unlessClosed } from "../../workflow/operations/effects.ts";
+import type { OwnContext } from "../../workflow/replay/instance.ts";
+import { object, type ObjectContext, type ObjectDefinition } from "../object.ts";
+import { decide, isAlive, listedMax, watched, type Run, type RunWithStanding } from "./overlap.ts";
+import { forgottenRuns, holder, lookAt, lookAtAll, type Target } from "./runs.ts";
 import {
   checkedTimes,
   countedMax,
@@ -28,7 +28,7 @@ import {
   type Replaced,
   type Timetable,
   type WallTime,
-} from "./timetable.js";
+} from "./timetable.ts";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
   /** `input` is a value like any other in the message, and the input of a schema. Old plans lack this field. */

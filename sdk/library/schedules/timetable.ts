@@ -4,7 +4,7 @@
  * This file is pure: every function gets the time from which it counts.
  */
 import { Cron } from "croner";
-import { durationMs, type Duration } from "../../values/duration.js";
+import { durationMs, type Duration } from "../../values/duration.ts";
 
 /** When a schedule starts its workflow, and what happens if that is not possible. */
 export interface Timetable {

@@ -5,13 +5,13 @@
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
  * are there to be read by people.
  */
-import { sealedIn } from "../../../migrations/runs/values.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { keysIn } from "../../../protocol/large-values.js";
-import { isEnvelope, type Envelope } from "../../../runs/format/run.js";
-import { fromBase64, toBase64 } from "../stored/bytes.js";
-import { cipherOf } from "./cipher.js";
-import { SlctError } from "../errors.js";
+import { sealedIn } from "../../../migrations/runs/values.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { keysIn } from "../../../protocol/large-values.ts";
+import { isEnvelope, type Envelope } from "../../../runs/format/run.ts";
+import { fromBase64, toBase64 } from "../stored/bytes.ts";
+import { cipherOf } from "./cipher.ts";
+import { SlctError } from "../errors.ts";
 
 /** Turns JSON text into the bytes that are stored for a run, and back. Both functions may throw. */
 export interface Codec {

@@ -2,7 +2,7 @@
  * Encodes the user's values in what leaves a program, and decodes them in what arrives. The fields around them stay
  * readable, because nodes and hosts need those.
  */
-import type { Json } from "../../../protocol/http/responses.js";
+import type { Json } from "../../../protocol/http/responses.ts";
 import {
   asEncodedText,
   encodedErrorMessage,
@@ -11,16 +11,16 @@ import {
   isEncodedValue,
   readEncodedText,
   type EncodedValue,
-} from "../../../protocol/encoded-values.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { isHistoryLink } from "../../../runs/format/values/history.js";
-import { isReference } from "../../../protocol/large-values.js";
-import { carriesMessages, isReplyChannel, scheduleName } from "../../../protocol/names.js";
-import { isEnvelope, type Envelope, type WrittenError } from "../../../runs/format/run.js";
-import { errorOut } from "../../../runs/views/summary.js";
-import { toBase64 } from "../stored/bytes.js";
-import { decode, type Codec, type Codecs } from "./codec.js";
+} from "../../../protocol/encoded-values.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { isHistoryLink } from "../../../runs/format/values/history.ts";
+import { isReference } from "../../../protocol/large-values.ts";
+import { carriesMessages, isReplyChannel, scheduleName } from "../../../protocol/names.ts";
+import { isEnvelope, type Envelope, type WrittenError } from "../../../runs/format/run.ts";
+import { errorOut } from "../../../runs/views/summary.ts";
+import { toBase64 } from "../stored/bytes.ts";
+import { decode, type Codec, type Codecs } from "./codec.ts";
 
 type JsonObject = { readonly [name: string]: Json | undefined };
 

@@ -2,10 +2,10 @@
  * The details of an error. They are stored like any other value, except that they are never refused: bad details must
  * not make the error itself get lost.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import { Excerpt } from "../excerpt.js";
-import { revive, type Reading } from "./revive.js";
-import { walk } from "./walk.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { Excerpt } from "../excerpt.ts";
+import { revive, type Reading } from "./revive.ts";
+import { walk } from "./walk.ts";
 
 interface WithDetails {
   readonly details: unknown;

@@ -1,12 +1,12 @@
 /**
  * The size of a value, and its limit.
  */
-import { isForm } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { inlineBytesMax, isBytes, storeAdvice, valueBytesMax } from "../../../protocol/large-values.js";
-import { utf8Length } from "./bytes.js";
-import { isSlctError, SlctError } from "../errors.js";
-import { measure } from "./walk.js";
+import { isForm } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { inlineBytesMax, isBytes, storeAdvice, valueBytesMax } from "../../../protocol/large-values.ts";
+import { utf8Length } from "./bytes.ts";
+import { isSlctError, SlctError } from "../errors.ts";
+import { measure } from "./walk.ts";
 
 const mebibyte = 1024 * 1024;
 

@@ -1,9 +1,9 @@
 /** Reads and writes the data of a run, whose journal is in `Data` or in the journal of its state. */
-import type { Json } from "../../../protocol/http/responses.js";
-import { journalChange, factsOf, readRun, writeRun } from "../../../runs/format/format.js";
-import type { PatchBody } from "../../../protocol/http/requests.js";
-import { read, write, type Coding } from "../codecs/coding.js";
-import type { JournalEntry, RunningData, StoredData } from "../../../runs/format/run.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { journalChange, factsOf, readRun, writeRun } from "../../../runs/format/format.ts";
+import type { PatchBody } from "../../../protocol/http/requests.ts";
+import { read, write, type Coding } from "../codecs/coding.ts";
+import type { JournalEntry, RunningData, StoredData } from "../../../runs/format/run.ts";
 
 /** The data of a run with its journal. @param journal the entries of its state's journal, as they are stored */
 export async function withJournal(data: StoredData, coding: Coding, journal: readonly Json[]): Promise<RunningData> {

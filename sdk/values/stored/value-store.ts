@@ -3,16 +3,16 @@
  * uploaded again: a result is often passed on to a child, an activity, and the end of its run. Other runs upload their
  * own, because that object may be deleted or lost by then.
  */
-import { parseExactly } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { FieldReader } from "../../../protocol/field-reader.js";
-import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../../protocol/large-values.js";
-import { fromBase64, sha256, toBase64 } from "./bytes.js";
-import { codecNamed, type Codecs } from "../codecs/codec.js";
-import { SlctError } from "../errors.js";
-import { wellFormed } from "../excerpt.js";
-import { checkSize, sizeOf } from "./size.js";
-import type * as web from "../web.js";
+import { parseExactly } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { FieldReader } from "../../../protocol/field-reader.ts";
+import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../../protocol/large-values.ts";
+import { fromBase64, sha256, toBase64 } from "./bytes.ts";
+import { codecNamed, type Codecs } from "../codecs/codec.ts";
+import { SlctError } from "../errors.ts";
+import { wellFormed } from "../excerpt.ts";
+import { checkSize, sizeOf } from "./size.ts";
+import type * as web from "../web.ts";
 
 export interface TransferOptions {
   readonly signal?: web.AbortSignal | undefined;

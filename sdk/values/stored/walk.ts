@@ -4,12 +4,12 @@
  *
  * As in JSON, an object loses its methods and its fields that are `undefined`, and `toJSON` is called.
  */
-import { valueDepthMax } from "../../../protocol/large-values.js";
-import { isSpecial, lostName } from "../../../protocol/forms.js";
-import { isBytes } from "../../../protocol/large-values.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { toBase64 } from "./bytes.js";
-import { hasHiddenState, isPlainObject, kindOf, registry } from "./classes.js";
+import { valueDepthMax } from "../../../protocol/large-values.ts";
+import { isSpecial, lostName } from "../../../protocol/forms.ts";
+import { isBytes } from "../../../protocol/large-values.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { toBase64 } from "./bytes.ts";
+import { hasHiddenState, isPlainObject, kindOf, registry } from "./classes.ts";
 
 export const depthMax = valueDepthMax;
 

@@ -1,24 +1,24 @@
 /**
  * The check before a deployment: replays the runs of a cluster with new code. This file chooses the runs.
  */
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { markLabel } from "../../../protocol/labels.js";
-import type { Client } from "../../client.js";
-import { accessOf, codecsOf } from "../../client/runs/access.js";
-import { codecKind } from "../../client/checks.js";
-import { heldCodecs } from "../../client/clock.js";
-import { queuesOf, type Implementation } from "../../library/activity.js";
-import type { AnyDefinition } from "../../workflow/definition.js";
-import { SlctError, ignoring } from "../../values/errors.js";
-import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";
-import type { KindsOf } from "../../values/options.js";
-import type * as web from "../../values/web.js";
-import { readBytesMaxOf, type Runnable } from "../registry.js";
-import type { ReplayOptions } from "../repairs/replay.js";
-import { Reader } from "./reading.js";
-import { reportOf, type CheckCounts, type CheckReport } from "./report.js";
-import { planningTypes, Survey } from "./survey.js";
-import type { Usage } from "./usage.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { markLabel } from "../../../protocol/labels.ts";
+import type { Client } from "../../client.ts";
+import { accessOf, codecsOf } from "../../client/runs/access.ts";
+import { codecKind } from "../../client/checks.ts";
+import { heldCodecs } from "../../client/clock.ts";
+import { queuesOf, type Implementation } from "../../library/activity.ts";
+import type { AnyDefinition } from "../../workflow/definition.ts";
+import { SlctError, ignoring } from "../../values/errors.ts";
+import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.ts";
+import type { KindsOf } from "../../values/options.ts";
+import type * as web from "../../values/web.ts";
+import { readBytesMaxOf, type Runnable } from "../registry.ts";
+import type { ReplayOptions } from "../repairs/replay.ts";
+import { Reader } from "./reading.ts";
+import { reportOf, type CheckCounts, type CheckReport } from "./report.ts";
+import { planningTypes, Survey } from "./survey.ts";
+import type { Usage } from "./usage.ts";
 
 /** Options of {@link check}. */
 export interface CheckOptions extends ReplayOptions {

@@ -1,22 +1,22 @@
 /**
  * The requests of a check. All of them only read.
  */
-import type { Json, StateOut } from "../../../protocol/http/responses.js";
-import type { DefinitionOut } from "../../../protocol/definitions.js";
-import { isRunData } from "../../../runs/format/format.js";
-import { prefixOf } from "../../../protocol/names.js";
-import { labelOf } from "../../../runs/format/operation.js";
-import { isEnvelope, runOf, type RunData, type RunningData } from "../../../runs/format/run.js";
-import { upTo } from "../../../protocol/serves.js";
-import type { Client } from "../../client.js";
-import type { CallOptions } from "../../client/http/request.js";
-import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states/states.js";
-import { storesOf } from "../../client/runs/access.js";
-import type { Codecs } from "../../values/codecs/codec.js";
-import { read, readResults, type Coding } from "../../values/codecs/coding.js";
-import { SlctError, ignoring } from "../../values/errors.js";
-import { isRecord } from "../../values/options.js";
-import { withJournal } from "../../values/stored/stored.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.ts";
+import type { DefinitionOut } from "../../../protocol/definitions.ts";
+import { isRunData } from "../../../runs/format/format.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import { labelOf } from "../../../runs/format/operation.ts";
+import { isEnvelope, runOf, type RunData, type RunningData } from "../../../runs/format/run.ts";
+import { upTo } from "../../../protocol/serves.ts";
+import type { Client } from "../../client.ts";
+import type { CallOptions } from "../../client/http/request.ts";
+import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states/states.ts";
+import { storesOf } from "../../client/runs/access.ts";
+import type { Codecs } from "../../values/codecs/codec.ts";
+import { read, readResults, type Coding } from "../../values/codecs/coding.ts";
+import { SlctError, ignoring } from "../../values/errors.ts";
+import { isRecord } from "../../values/options.ts";
+import { withJournal } from "../../values/stored/stored.ts";
 
 /** The most states in one page. The service also ends a page at a certain size. */
 const pageStates = 250;

@@ -1,20 +1,20 @@
 /**
  * Judges the runs of a check one by one, and keeps only their counts.
  */
-import { namespaceOf } from "../../../protocol/frozen/names.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { scheduleName, typeOf } from "../../../protocol/names.js";
-import { isOlder } from "../../../protocol/serves.js";
-import { queuedName } from "../../../runs/format/internal.js";
-import type { DoneData, RunningData } from "../../../runs/format/run.js";
-import type { WholeState } from "../../client/states/states.js";
-import { firstLineOf } from "../../session/returns.js";
-import { isSlctError } from "../../values/errors.js";
-import { lineIn } from "../../values/frames.js";
-import type { AnyDefinition } from "../../workflow/definition.js";
-import { Registry } from "../registry.js";
-import { checkSource } from "../source.js";
-import type { Reader } from "./reading.js";
+import { namespaceOf } from "../../../protocol/frozen/names.ts";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { scheduleName, typeOf } from "../../../protocol/names.ts";
+import { isOlder } from "../../../protocol/serves.ts";
+import { queuedName } from "../../../runs/format/internal.ts";
+import type { DoneData, RunningData } from "../../../runs/format/run.ts";
+import type { WholeState } from "../../client/states/states.ts";
+import { firstLineOf } from "../../session/returns.ts";
+import { isSlctError } from "../../values/errors.ts";
+import { lineIn } from "../../values/frames.ts";
+import type { AnyDefinition } from "../../workflow/definition.ts";
+import { Registry } from "../registry.ts";
+import { checkSource } from "../source.ts";
+import type { Reader } from "./reading.ts";
 import {
   lackingFields,
   problemOf,
@@ -23,9 +23,9 @@ import {
   rehearseRetry,
   retryOf,
   type Rehearsal,
-} from "./rehearsal.js";
-import { Problems, type CheckFinding, type Problem, type Subject } from "./report.js";
-import { Usage, type Need } from "./usage.js";
+} from "./rehearsal.ts";
+import { Problems, type CheckFinding, type Problem, type Subject } from "./report.ts";
+import { Usage, type Need } from "./usage.ts";
 
 export interface SurveyOptions {
   readonly definitions: readonly AnyDefinition[];

@@ -4,12 +4,12 @@
  * Runs continue between a check and its deployment. So a call also stays for a run of an earlier version that has not
  * reached it.
  */
-import { newestOf, type DefinitionOut } from "../../../protocol/definitions.js";
-import { isOlder } from "../../../protocol/serves.js";
-import { hasChangesOf } from "../../interpreter/for-worker.js";
-import type { AnyDefinition } from "../../workflow/definition.js";
-import { unwrapped } from "../../workflow/guard/wrapping.js";
-import { counted, Tally, type CheckFinding } from "./report.js";
+import { newestOf, type DefinitionOut } from "../../../protocol/definitions.ts";
+import { isOlder } from "../../../protocol/serves.ts";
+import { hasChangesOf } from "../../interpreter/for-worker.ts";
+import type { AnyDefinition } from "../../workflow/definition.ts";
+import { unwrapped } from "../../workflow/guard/wrapping.ts";
+import { counted, Tally, type CheckFinding } from "./report.ts";
 
 /** What one run needs of the code. */
 export interface Need {

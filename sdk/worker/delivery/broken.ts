@@ -2,8 +2,8 @@
  * How a worker leaves a run whose code has broken, for example with a bug. A cancellation or a timeout ends the run,
  * and otherwise it is paused.
  */
-import { withFailedIteration } from "../../../migrations/runs/loop-bugs.js";
-import { caseOps } from "../../../protocol/http/case-ops.js";
+import { withFailedIteration } from "../../../migrations/runs/loop-bugs.ts";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
 import {
   brokenEndOf,
   withEnded,
@@ -11,33 +11,33 @@ import {
   type Run,
   type Setting,
   type Wreck,
-} from "../../interpreter/for-worker.js";
-import type { ResultOut, StateOut } from "../../../protocol/http/responses.js";
-import { readData } from "../../../runs/format/format.js";
-import { isSharedCase } from "../../../runs/format/offers.js";
-import { parseLabel } from "../../../runs/format/operation.js";
-import { inboxChannel, isMessage } from "../../../protocol/names.js";
+} from "../../interpreter/for-worker.ts";
+import type { ResultOut, StateOut } from "../../../protocol/http/responses.ts";
+import { readData } from "../../../runs/format/format.ts";
+import { isSharedCase } from "../../../runs/format/offers.ts";
+import { parseLabel } from "../../../runs/format/operation.ts";
+import { inboxChannel, isMessage } from "../../../protocol/names.ts";
 import {
   wakeSelect,
   type DoneData,
   type JournalEntry,
   type RunningData,
   type StoredData,
-} from "../../../runs/format/run.js";
-import { begunSteps } from "../../../runs/rules/amend.js";
-import { causesOf } from "../../workflow/replay/thrown.js";
-import { pauseCall } from "../../session/lease.js";
-import { firstLineOf } from "../../session/returns.js";
-import type { Patch } from "../../session/types.js";
-import { readResults, write } from "../../values/codecs/coding.js";
-import { isLasting, isSlctError, writeError, type SlctError } from "../../values/errors.js";
-import { rewritten } from "../../values/stored/stored.js";
-import type { LeaseHandle } from "./lease-handle.js";
-import { storableReason } from "./pause-reason.js";
-import { checkCorrection, leftoversOfOpen, withLeftovers, withoutInterruptions } from "../repairs/leftovers.js";
-import { hasWorkerDied, settingsFor } from "./opening.js";
-import { patchOf } from "./patch.js";
-import type { Runtime } from "../runtime.js";
+} from "../../../runs/format/run.ts";
+import { begunSteps } from "../../../runs/rules/amend.ts";
+import { causesOf } from "../../workflow/replay/thrown.ts";
+import { pauseCall } from "../../session/lease.ts";
+import { firstLineOf } from "../../session/returns.ts";
+import type { Patch } from "../../session/types.ts";
+import { readResults, write } from "../../values/codecs/coding.ts";
+import { isLasting, isSlctError, writeError, type SlctError } from "../../values/errors.ts";
+import { rewritten } from "../../values/stored/stored.ts";
+import type { LeaseHandle } from "./lease-handle.ts";
+import { storableReason } from "./pause-reason.ts";
+import { checkCorrection, leftoversOfOpen, withLeftovers, withoutInterruptions } from "../repairs/leftovers.ts";
+import { hasWorkerDied, settingsFor } from "./opening.ts";
+import { patchOf } from "./patch.ts";
+import type { Runtime } from "../runtime.ts";
 
 /** Whether this error of the code or of its values would pause the run. */
 export function isBreak(error: unknown): error is SlctError {

@@ -1,14 +1,14 @@
 /** Reads the children whose IDs the code has chosen, because such a child may have existed before the call. */
-import { isRunData } from "../../../runs/format/format.js";
-import { runOf } from "../../../runs/format/run.js";
-import { conflictText } from "../../../runs/format/values/input-hash.js";
-import { accessOf } from "../../client/runs/access.js";
-import { encodedRuns } from "../../client/runs/encoded.js";
-import { namedStarts, namedToCancel, step, type Commit, type Refusal, type Run } from "../../interpreter/for-worker.js";
-import { decode } from "../../values/codecs/codec.js";
-import { ignoring } from "../../values/errors.js";
-import type { Runtime } from "../runtime.js";
-import type { LeaseHandle } from "./lease-handle.js";
+import { isRunData } from "../../../runs/format/format.ts";
+import { runOf } from "../../../runs/format/run.ts";
+import { conflictText } from "../../../runs/format/values/input-hash.ts";
+import { accessOf } from "../../client/runs/access.ts";
+import { encodedRuns } from "../../client/runs/encoded.ts";
+import { namedStarts, namedToCancel, step, type Commit, type Refusal, type Run } from "../../interpreter/for-worker.ts";
+import { decode } from "../../values/codecs/codec.ts";
+import { ignoring } from "../../values/errors.ts";
+import type { Runtime } from "../runtime.ts";
+import type { LeaseHandle } from "./lease-handle.ts";
 
 /** The most children that are read at the same time. */
 const parallelMax = 16;

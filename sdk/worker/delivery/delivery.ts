@@ -2,24 +2,24 @@
  * Takes a run that was delivered: checks its data, completes a repair, passes its limits, and restores its code. If the
  * code may then continue, an activation executes it (activation.ts).
  */
-import { skewOf } from "../../interpreter/for-worker.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { inStoredForm, isRunData, workflowOf } from "../../../runs/format/format.js";
-import { prefixOf } from "../../../protocol/names.js";
-import type { StoredData } from "../../../runs/format/run.js";
-import { restoreOf } from "../../client/runs/access.js";
-import { isReadable, read } from "../../values/codecs/coding.js";
-import { SlctError } from "../../values/errors.js";
-import { admission } from "./take-limits.js";
-import { endIfInterrupted, isBreak, misfitAfterBug, misfitOf, reopenedSteps, storedWreck } from "./broken.js";
-import { withDecodedDetails } from "./heartbeats.js";
-import type { LeaseHandle } from "./lease-handle.js";
-import { subjectOf } from "../telemetry/logger.js";
-import { endedAgain, open } from "./opening.js";
-import { openOutbox } from "./publishing.js";
-import { completeRewind } from "../repairs/rewinding.js";
-import type { Runtime } from "../runtime.js";
-import { Activation, settingOf } from "./activation.js";
+import { skewOf } from "../../interpreter/for-worker.ts";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { inStoredForm, isRunData, workflowOf } from "../../../runs/format/format.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import type { StoredData } from "../../../runs/format/run.ts";
+import { restoreOf } from "../../client/runs/access.ts";
+import { isReadable, read } from "../../values/codecs/coding.ts";
+import { SlctError } from "../../values/errors.ts";
+import { admission } from "./take-limits.ts";
+import { endIfInterrupted, isBreak, misfitAfterBug, misfitOf, reopenedSteps, storedWreck } from "./broken.ts";
+import { withDecodedDetails } from "./heartbeats.ts";
+import type { LeaseHandle } from "./lease-handle.ts";
+import { subjectOf } from "../telemetry/logger.ts";
+import { endedAgain, open } from "./opening.ts";
+import { openOutbox } from "./publishing.ts";
+import { completeRewind } from "../repairs/rewinding.ts";
+import type { Runtime } from "../runtime.ts";
+import { Activation, settingOf } from "./activation.ts";
 
 /**
  * Executes a run that was delivered to this worker.

@@ -1,9 +1,9 @@
 /** Pauses a run whose step has used up its attempts. After a resume, the step gets all its attempts again. */
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { reasonToPause, step, type Run } from "../../interpreter/for-worker.js";
-import type { LeaseHandle } from "./lease-handle.js";
-import type { Runtime } from "../runtime.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
+import { reasonToPause, step, type Run } from "../../interpreter/for-worker.ts";
+import type { LeaseHandle } from "./lease-handle.ts";
+import type { Runtime } from "../runtime.ts";
 
 /**
  * Pauses the run if one of its steps is exhausted. Call it before the final commit.

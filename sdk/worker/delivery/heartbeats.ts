@@ -2,12 +2,12 @@
  * Encodes and decodes the heartbeats of steps. They are in the details of the lease, next to fields that nodes must be
  * able to read.
  */
-import type { Json, StateOut } from "../../../protocol/http/responses.js";
-import { isEncodedValue } from "../../../protocol/encoded-values.js";
-import { isOperation } from "../../../runs/format/format.js";
-import type { Call } from "../../session/types.js";
-import type { Codec, Codecs } from "../../values/codecs/codec.js";
-import { decodeValues, encodeValue } from "../../values/codecs/encoded-values.js";
+import type { Json, StateOut } from "../../../protocol/http/responses.ts";
+import { isEncodedValue } from "../../../protocol/encoded-values.ts";
+import { isOperation } from "../../../runs/format/format.ts";
+import type { Call } from "../../session/types.ts";
+import type { Codec, Codecs } from "../../values/codecs/codec.ts";
+import { decodeValues, encodeValue } from "../../values/codecs/encoded-values.ts";
 
 export async function withEncodedDetails(codec: Codec, call: Call & { readonly kind: "extend" }): Promise<Call> {
   if (typeof call.details !== "object" || call.details === null) return call;

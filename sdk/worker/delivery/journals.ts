@@ -2,17 +2,17 @@
  * Reads the journal of a state, where a run with many steps keeps what it has recorded. Only the newest results stay in
  * memory. Older ones are *shelved*, and are read from the nodes again when a replay needs them.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { JournalEntry } from "../../../runs/format/run.js";
-import type { CallOptions, Client } from "../../client.js";
-import { accessOf, type Access } from "../../client/runs/access.js";
-import { onJournalPage, readJournalPage, type JournalHead, type JournalOptions } from "../../client/states/states.js";
-import { lengthOf } from "../../interpreter/for-worker.js";
-import { decoded, read, withValuesOfRun, type Coding } from "../../values/codecs/coding.js";
-import { SlctError } from "../../values/errors.js";
-import { resultOfEntry } from "../../../runs/format/format.js";
-import { HeldResults, type Shelved, type ShelvedValues } from "../../values/stored/shelf.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { JournalEntry } from "../../../runs/format/run.ts";
+import type { CallOptions, Client } from "../../client.ts";
+import { accessOf, type Access } from "../../client/runs/access.ts";
+import { onJournalPage, readJournalPage, type JournalHead, type JournalOptions } from "../../client/states/states.ts";
+import { lengthOf } from "../../interpreter/for-worker.ts";
+import { decoded, read, withValuesOfRun, type Coding } from "../../values/codecs/coding.ts";
+import { SlctError } from "../../values/errors.ts";
+import { resultOfEntry } from "../../../runs/format/format.ts";
+import { HeldResults, type Shelved, type ShelvedValues } from "../../values/stored/shelf.ts";
 
 /** The entries that are decoded at the same time. Each may download a large value. */
 const entriesAtOnce = 32;

@@ -2,8 +2,8 @@
  * Remembers the functions of steps that still run although their attempts have exceeded a time limit. Such a function
  * can still have its effect, so the compensations of its run wait for it.
  */
-import type { Clock } from "../../client/clock.js";
-import type * as web from "../../values/web.js";
+import type { Clock } from "../../client/clock.ts";
+import type * as web from "../../values/web.ts";
 
 /** A function counts for this long after its limit, because it may never end. */
 const overdueMsMax = 60_000;

@@ -2,10 +2,10 @@
  * Hides what the reason of a pause says about the user's code and values. Its beginning stays readable, because nodes
  * and clients tell the kind of the pause from it.
  */
-import { bugIn } from "../../../runs/format/pauses.js";
-import { withoutPlaces } from "../../../runs/format/values/trace.js";
-import type { Codecs } from "../../values/codecs/codec.js";
-import { encodeText } from "../../values/codecs/encoded-values.js";
+import { bugIn } from "../../../runs/format/pauses.ts";
+import { withoutPlaces } from "../../../runs/format/values/trace.ts";
+import type { Codecs } from "../../values/codecs/codec.ts";
+import { encodeText } from "../../values/codecs/encoded-values.ts";
 
 /** A reason has at most 1,024 characters, and base64 adds a third. */
 const textBytesMax = 650;

@@ -2,20 +2,20 @@
  * Wakes the runs of older versions that wait at shared channels, so that a worker with `migrate` moves them. New code may
  * send or receive at other channels, and nobody who waits there knows these runs. Each costs two entries of the log.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { partOf } from "../../../protocol/frozen/names.js";
-import { prefixOf } from "../../../protocol/names.js";
-import { pageMax } from "../../../protocol/http/paths.js";
-import { isRunData } from "../../../runs/format/format.js";
-import { hasOffer } from "../../../runs/format/offers.js";
-import { wakeSelect } from "../../../runs/format/run.js";
-import type { Client } from "../../client.js";
-import { read } from "../../values/codecs/coding.js";
-import { ignoring } from "../../values/errors.js";
-import { ownRequest } from "../../values/intercept.js";
-import type * as web from "../../values/web.js";
-import { subjectOf } from "../telemetry/logger.js";
-import type { Runtime } from "../runtime.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { partOf } from "../../../protocol/frozen/names.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
+import { isRunData } from "../../../runs/format/format.ts";
+import { hasOffer } from "../../../runs/format/offers.ts";
+import { wakeSelect } from "../../../runs/format/run.ts";
+import type { Client } from "../../client.ts";
+import { read } from "../../values/codecs/coding.ts";
+import { ignoring } from "../../values/errors.ts";
+import { ownRequest } from "../../values/intercept.ts";
+import type * as web from "../../values/web.ts";
+import { subjectOf } from "../telemetry/logger.ts";
+import type { Runtime } from "../runtime.ts";
 
 /** The pause between two searches doubles, because workers of an older version may stay for days. */
 const pauseMs = { first: 2000, max: 600_000 };

@@ -2,16 +2,16 @@
  * Warns the owner of a fork that a compensation may have reversed the work that the fork has copied. A run is paused
  * only if that is certain, so these cases get a warning.
  */
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { statusIn } from "../../../runs/format/end.js";
-import { isRunData } from "../../../runs/format/format.js";
-import { runOf, type DoneData, type StoredData } from "../../../runs/format/run.js";
-import { outcomeOf } from "../../interpreter/for-worker.js";
-import { decode } from "../../values/codecs/codec.js";
-import type { Runner } from "../../workflow/replay/runner.js";
-import type { LeaseHandle } from "../delivery/lease-handle.js";
-import { hasBegunToCompensate, isSkipped } from "./originals.js";
-import type { Runtime } from "../runtime.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { statusIn } from "../../../runs/format/end.ts";
+import { isRunData } from "../../../runs/format/format.ts";
+import { runOf, type DoneData, type StoredData } from "../../../runs/format/run.ts";
+import { outcomeOf } from "../../interpreter/for-worker.ts";
+import { decode } from "../../values/codecs/codec.ts";
+import type { Runner } from "../../workflow/replay/runner.ts";
+import type { LeaseHandle } from "../delivery/lease-handle.ts";
+import { hasBegunToCompensate, isSkipped } from "./originals.ts";
+import type { Runtime } from "../runtime.ts";
 
 /** How far the search goes back from a fork of a fork. */
 const originalsMax = 10;

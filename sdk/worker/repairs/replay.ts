@@ -4,25 +4,25 @@
  *
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import { brokenBy, entryOf, outcomeOf } from "../../interpreter/for-worker.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { Client } from "../../client.js";
-import { accessOf, codecsOf, storesOf } from "../../client/runs/access.js";
-import { heldCodecs } from "../../client/clock.js";
-import { type Codec, type Codecs } from "../../values/codecs/codec.js";
-import { read, readResults, type Coding } from "../../values/codecs/coding.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import { isRunData } from "../../../runs/format/format.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import type { WholeState } from "../../client/states/states.js";
-import { runOf, type Completion, type JournalEntry, type RunningData } from "../../../runs/format/run.js";
-import { Runner } from "../../workflow/replay/runner.js";
-import type { Interceptor } from "../../workflow/interceptor.js";
-import { RunLog } from "../../workflow/log.js";
-import { withJournal } from "../../values/stored/stored.js";
-import { Registry, type Runnable } from "../registry.js";
-import { originOf } from "../delivery/opening.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import { brokenBy, entryOf, outcomeOf } from "../../interpreter/for-worker.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { Client } from "../../client.ts";
+import { accessOf, codecsOf, storesOf } from "../../client/runs/access.ts";
+import { heldCodecs } from "../../client/clock.ts";
+import { type Codec, type Codecs } from "../../values/codecs/codec.ts";
+import { read, readResults, type Coding } from "../../values/codecs/coding.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import { isRunData } from "../../../runs/format/format.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import type { WholeState } from "../../client/states/states.ts";
+import { runOf, type Completion, type JournalEntry, type RunningData } from "../../../runs/format/run.ts";
+import { Runner } from "../../workflow/replay/runner.ts";
+import type { Interceptor } from "../../workflow/interceptor.ts";
+import { RunLog } from "../../workflow/log.ts";
+import { withJournal } from "../../values/stored/stored.ts";
+import { Registry, type Runnable } from "../registry.ts";
+import { originOf } from "../delivery/opening.ts";
 
 /** Options of a replay. */
 export interface ReplayOptions {

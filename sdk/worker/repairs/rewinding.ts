@@ -2,8 +2,8 @@
  * Completes a *rewind*: a repair that has sent a run back, such as a retry or a reset. Only a worker can tell whether
  * the code fits the part of the journal that stays, and which cancelled children the code still waits for.
  */
-import { lacksMarks } from "../../../migrations/runs/compensations.js";
-import { caseOps } from "../../../protocol/http/case-ops.js";
+import { lacksMarks } from "../../../migrations/runs/compensations.ts";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
 import {
   checkAskedWork,
   checkFailedSteps,
@@ -12,32 +12,32 @@ import {
   wantedChildren,
   withFittingJournal,
   withGapsOfCompensations,
-} from "../../interpreter/for-worker.js";
+} from "../../interpreter/for-worker.ts";
 import {
   hasNewKeys,
   withOlderWays,
   withRevivedValues,
   withTimeOfRepair,
   type Run,
-} from "../../interpreter/for-worker.js";
-import type { ResultOut, SelectOut, StateOut } from "../../../protocol/http/responses.js";
-import { readData } from "../../../runs/format/format.js";
-import { cancelChannel, cancelSelect, resultChannel } from "../../../protocol/frozen/names.js";
-import { isEndChannel } from "../../../protocol/names.js";
-import type { SelectBody } from "../../../protocol/http/requests.js";
-import { callerEndedReason, storedSignalOf, startSelect } from "../../../runs/format/run.js";
-import type { Gaps, RunningData, StoredData } from "../../../runs/format/run.js";
-import { interruption, startNow } from "../../../runs/format/start.js";
-import { repairsOfWorker, type ChildrenOutcome } from "../../client/runs/encoded.js";
-import { Runner } from "../../workflow/replay/runner.js";
-import type { Settings } from "../../workflow/replay/settings.js";
-import type { Patch } from "../../session/types.js";
-import { readResults } from "../../values/codecs/coding.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import { rewritten } from "../../values/stored/stored.js";
-import type { LeaseHandle } from "../delivery/lease-handle.js";
-import { settingsFor } from "../delivery/opening.js";
-import type { Runtime } from "../runtime.js";
+} from "../../interpreter/for-worker.ts";
+import type { ResultOut, SelectOut, StateOut } from "../../../protocol/http/responses.ts";
+import { readData } from "../../../runs/format/format.ts";
+import { cancelChannel, cancelSelect, resultChannel } from "../../../protocol/frozen/names.ts";
+import { isEndChannel } from "../../../protocol/names.ts";
+import type { SelectBody } from "../../../protocol/http/requests.ts";
+import { callerEndedReason, storedSignalOf, startSelect } from "../../../runs/format/run.ts";
+import type { Gaps, RunningData, StoredData } from "../../../runs/format/run.ts";
+import { interruption, startNow } from "../../../runs/format/start.ts";
+import { repairsOfWorker, type ChildrenOutcome } from "../../client/runs/encoded.ts";
+import { Runner } from "../../workflow/replay/runner.ts";
+import type { Settings } from "../../workflow/replay/settings.ts";
+import type { Patch } from "../../session/types.ts";
+import { readResults } from "../../values/codecs/coding.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import { rewritten } from "../../values/stored/stored.ts";
+import type { LeaseHandle } from "../delivery/lease-handle.ts";
+import { settingsFor } from "../delivery/opening.ts";
+import type { Runtime } from "../runtime.ts";
 
 /** A rewind that the worker cannot complete, although the code fits the journal. */
 export interface RefusedRewind {

@@ -5,19 +5,19 @@
  * repeated request has no further effect, and the call is completed even if this program crashes. The gateway does no
  * authentication.
  */
-import { isSpecial, mapped, parseExactly } from "../../../protocol/forms.js";
-import { isBytes } from "../../../protocol/large-values.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { Client } from "../../client.js";
-import { checked } from "../../values/channel.js";
-import { systemClock } from "../../client/clock.js";
-import { durationMs, type Duration } from "../../values/duration.js";
-import { Failure, isSlctError, SlctError } from "../../values/errors.js";
-import { fromStored, plainTextOf } from "../../values/stored/json.js";
-import { runIdOf, type DefinitionRef } from "../../values/reference.js";
-import { external, type MessageRef } from "../../values/start.js";
-import { clientOf, type Connection } from "../connection.js";
-import type { Handler } from "./serve.js";
+import { isSpecial, mapped, parseExactly } from "../../../protocol/forms.ts";
+import { isBytes } from "../../../protocol/large-values.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { Client } from "../../client.ts";
+import { checked } from "../../values/channel.ts";
+import { systemClock } from "../../client/clock.ts";
+import { durationMs, type Duration } from "../../values/duration.ts";
+import { Failure, isSlctError, SlctError } from "../../values/errors.ts";
+import { fromStored, plainTextOf } from "../../values/stored/json.ts";
+import { runIdOf, type DefinitionRef } from "../../values/reference.ts";
+import { external, type MessageRef } from "../../values/start.ts";
+import { clientOf, type Connection } from "../connection.ts";
+import type { Handler } from "./serve.ts";
 
 /** Handlers by name, of a service or an object. */
 export type Handlers = { readonly [handler: string]: DefinitionRef<never, unknown> };

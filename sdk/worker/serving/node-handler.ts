@@ -4,7 +4,7 @@
  * The body must not have been read before, because its signature covers the exact bytes. The types are declared here,
  * so that the SDK does not import Node.
  */
-import type { Handler } from "./serve.js";
+import type { Handler } from "./serve.ts";
 
 /** The part of `http.IncomingMessage` that is used. */
 export interface NodeRequest extends AsyncIterable<Uint8Array> {

@@ -3,22 +3,22 @@
  *
  * The handler stores results through the API, as a worker does, and responds with 204.
  */
-import type { StateOut } from "../../../protocol/http/responses.js";
-import type { Client } from "../../client.js";
-import type { Clock } from "../../client/clock.js";
-import { durationMs, type Duration } from "../../values/duration.js";
-import { isSlctError, SlctError } from "../../values/errors.js";
-import { Namespace } from "../../client/namespace.js";
-import { callable, duration, flag, listOf, text, type KindsOf } from "../../values/options.js";
-import type { Settings } from "../../session/types.js";
-import { clientOf, type Connection } from "../connection.js";
-import { Driver } from "../driver.js";
-import { runtimeKinds, checkWorkerOptions } from "../options.js";
-import { serviceOf } from "../requests.js";
-import { Runtime, type RuntimeOptions } from "../runtime.js";
-import { moveWaitingOffers } from "../delivery/waiting-offers.js";
-import { verifier } from "./webhook.js";
-import type * as web from "../../values/web.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import type { Client } from "../../client.ts";
+import type { Clock } from "../../client/clock.ts";
+import { durationMs, type Duration } from "../../values/duration.ts";
+import { isSlctError, SlctError } from "../../values/errors.ts";
+import { Namespace } from "../../client/namespace.ts";
+import { callable, duration, flag, listOf, text, type KindsOf } from "../../values/options.ts";
+import type { Settings } from "../../session/types.ts";
+import { clientOf, type Connection } from "../connection.ts";
+import { Driver } from "../driver.ts";
+import { runtimeKinds, checkWorkerOptions } from "../options.ts";
+import { serviceOf } from "../requests.ts";
+import { Runtime, type RuntimeOptions } from "../runtime.ts";
+import { moveWaitingOffers } from "../delivery/waiting-offers.ts";
+import { verifier } from "./webhook.ts";
+import type * as web from "../../values/web.ts";
 
 /** What to run for calls of the service, and which calls to accept. */
 export interface ServeOptions extends RuntimeOptions, Connection {

@@ -5,7 +5,7 @@
  * The signature is HMAC-SHA256 over `id.timestamp.body`. A call may have several signatures, and there may be several
  * secrets.
  */
-import { SlctError } from "../../values/errors.js";
+import { SlctError } from "../../values/errors.ts";
 
 /** Calls whose timestamp differs more than this from the current time are refused, ms. */
 const toleranceMs = 5 * 60_000;

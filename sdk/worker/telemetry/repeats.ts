@@ -2,8 +2,8 @@
  * Keeps a failure that comes again and again from filling the log: the first lines of its kind are written, and later
  * how many more there were.
  */
-import type { Clock } from "../../client/clock.js";
-import type { Line } from "./logger.js";
+import type { Clock } from "../../client/clock.ts";
+import type { Line } from "./logger.ts";
 
 /** The most different lines of one kind in a period. */
 const linesMax = 10;

@@ -1,7 +1,7 @@
 /**
  * Finds the line of the user's code that has asked for an operation.
  */
-import { lineIn } from "../../values/frames.js";
+import { lineIn } from "../../values/frames.ts";
 
 /** Where the current operation was made. An `await` starts it later, from a stack without the user's code. */
 let origin: Site | undefined;

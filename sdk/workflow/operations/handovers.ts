@@ -4,18 +4,18 @@
  * Each select has its own channel for a receipt, and the result of the send names it. So a replay finds the receipt of
  * exactly that send, and a send that a repair repeats gets a new one.
  */
-import { opAhead, use, type Scope } from "../../interpreter/for-code.js";
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { localName, receiptChannel } from "../../../protocol/names.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { inRound, secret } from "../../../runs/format/random.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import { recv, type Case, type Received, type Sent } from "../../values/cases.js";
-import { readError } from "../../values/errors.js";
-import type { Awaiting, ReceivedInRun, SentWithReceipt, Settled } from "../context.js";
-import type { Instance } from "../replay/instance.js";
-import { causedBy } from "../replay/thrown.js";
+import { opAhead, use, type Scope } from "../../interpreter/for-code.ts";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { localName, receiptChannel } from "../../../protocol/names.ts";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { inRound, secret } from "../../../runs/format/random.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import { recv, type Case, type Received, type Sent } from "../../values/cases.ts";
+import { readError } from "../../values/errors.ts";
+import type { Awaiting, ReceivedInRun, SentWithReceipt, Settled } from "../context.ts";
+import type { Instance } from "../replay/instance.ts";
+import { causedBy } from "../replay/thrown.ts";
 
 /** Adds `from` to the outcome of a receive. */
 export function withSender<T, End>(one: Case<Received<T, End>>): Case<ReceivedInRun<T, End>> {

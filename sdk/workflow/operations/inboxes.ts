@@ -1,22 +1,22 @@
 /** The functions of `p` that send signals to other runs, and read those that a select has received. */
-import { isBehindBug, lastOp, nextOp, opAhead, noteInbox, type Scope } from "../../interpreter/for-code.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { recv } from "../../values/cases.js";
-import { validateStored } from "../../values/channel.js";
-import { SlctError } from "../../values/errors.js";
-import { delivery, endedError, topicName, type Topic } from "../../values/topics.js";
-import { unreadSignalsMax, type StoredSignal, type Stored } from "../../../runs/format/run.js";
-import { inboxChannel } from "../../../protocol/names.js";
-import { signalOf } from "../../values/shape.js";
-import { storedHeaders } from "../../values/start.js";
-import type { RunContext, Signalled } from "../context.js";
-import { unwatched } from "../replay/body.js";
-import type { Instance } from "../replay/instance.js";
-import { signalIdAt } from "./message-keys.js";
-import { outputOf } from "./outputs.js";
-import { screening } from "./received.js";
-import { causedInCompensation } from "../replay/thrown.js";
-import { awaitable, selectIn, synchronous } from "./waiting.js";
+import { isBehindBug, lastOp, nextOp, opAhead, noteInbox, type Scope } from "../../interpreter/for-code.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { recv } from "../../values/cases.ts";
+import { validateStored } from "../../values/channel.ts";
+import { SlctError } from "../../values/errors.ts";
+import { delivery, endedError, topicName, type Topic } from "../../values/topics.ts";
+import { unreadSignalsMax, type StoredSignal, type Stored } from "../../../runs/format/run.ts";
+import { inboxChannel } from "../../../protocol/names.ts";
+import { signalOf } from "../../values/shape.ts";
+import { storedHeaders } from "../../values/start.ts";
+import type { RunContext, Signalled } from "../context.ts";
+import { unwatched } from "../replay/body.ts";
+import type { Instance } from "../replay/instance.ts";
+import { signalIdAt } from "./message-keys.ts";
+import { outputOf } from "./outputs.ts";
+import { screening } from "./received.ts";
+import { causedInCompensation } from "../replay/thrown.ts";
+import { awaitable, selectIn, synchronous } from "./waiting.ts";
 
 export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inbox"> {
   const { run, settings } = instance;

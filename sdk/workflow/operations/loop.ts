@@ -15,14 +15,14 @@ import {
   withVarsOfIteration,
   type Run,
   type Scope,
-} from "../../interpreter/for-code.js";
-import { readable } from "../../values/frames.js";
-import { readLoopError, writeLoopError, causedBy, causesOf } from "../replay/thrown.js";
-import { inBody } from "../replay/body.js";
-import type { LoopDone } from "../context.js";
-import type { Instance } from "../replay/instance.js";
-import { endRequests } from "./requests.js";
-import { never, valueOf } from "../steps/step.js";
+} from "../../interpreter/for-code.ts";
+import { readable } from "../../values/frames.ts";
+import { readLoopError, writeLoopError, causedBy, causesOf } from "../replay/thrown.ts";
+import { inBody } from "../replay/body.ts";
+import type { LoopDone } from "../context.ts";
+import type { Instance } from "../replay/instance.ts";
+import { endRequests } from "./requests.ts";
+import { never, valueOf } from "../steps/step.ts";
 
 type Body<C, R> = (carry: C, iteration: Scope) => PromiseLike<C | LoopDone<R>>;
 

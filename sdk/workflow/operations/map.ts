@@ -2,7 +2,7 @@
  * `p.map`: a sliding window of branches. Each item is the branch with its own number, so its keys do not depend on
  * timing.
  */
-import { bytesReplacer } from "../../values/stored/bytes.js";
+import { bytesReplacer } from "../../values/stored/bytes.ts";
 import {
   beginMap,
   completeItem,
@@ -14,16 +14,16 @@ import {
   mustStop,
   newScope,
   noteInterruption,
-} from "../../interpreter/for-code.js";
-import type { OpenMap, Scope } from "../../interpreter/for-code.js";
-import { fingerprint, hashOf } from "../../../protocol/frozen/fingerprint.js";
-import { errorOf } from "../../../runs/format/format.js";
-import { Failure } from "../../values/errors.js";
-import { readable } from "../../values/frames.js";
-import { currentBody } from "../replay/body.js";
-import type { Instance } from "../replay/instance.js";
-import { leaveRequests } from "./requests.js";
-import { causedBy, causesOf, isOutcome } from "../replay/thrown.js";
+} from "../../interpreter/for-code.ts";
+import type { OpenMap, Scope } from "../../interpreter/for-code.ts";
+import { fingerprint, hashOf } from "../../../protocol/frozen/fingerprint.ts";
+import { errorOf } from "../../../runs/format/format.ts";
+import { Failure } from "../../values/errors.ts";
+import { readable } from "../../values/frames.ts";
+import { currentBody } from "../replay/body.ts";
+import type { Instance } from "../replay/instance.ts";
+import { leaveRequests } from "./requests.ts";
+import { causedBy, causesOf, isOutcome } from "../replay/thrown.ts";
 
 export const defaultConcurrency = 10;
 /** Each running item may need a select, and a state has about this many. */

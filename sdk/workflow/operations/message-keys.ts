@@ -2,13 +2,13 @@
  * The idempotency keys of the work that a message causes. The position of a message differs if a restore has lost
  * messages. So the keys of an object follow from its message alone, and those of a loop also from its signals.
  */
-import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
-import { idempotencyKey } from "../../../runs/format/attempts.js";
-import type { Work } from "../../../runs/format/repairs/key-owners.js";
-import { afterMessages, keySeed, signalId } from "../../../runs/format/random.js";
-import type { RunningData } from "../../../runs/format/run.js";
-import { followsMessages, messagesBefore } from "../../interpreter/for-code.js";
-import type { Instance } from "../replay/instance.js";
+import { longFingerprint } from "../../../protocol/frozen/fingerprint.ts";
+import { idempotencyKey } from "../../../runs/format/attempts.ts";
+import type { Work } from "../../../runs/format/repairs/key-owners.ts";
+import { afterMessages, keySeed, signalId } from "../../../runs/format/random.ts";
+import type { RunningData } from "../../../runs/format/run.ts";
+import { followsMessages, messagesBefore } from "../../interpreter/for-code.ts";
+import type { Instance } from "../replay/instance.ts";
 
 /** The values from which the idempotency keys of an operation follow. */
 export interface KeySource {

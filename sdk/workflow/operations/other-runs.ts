@@ -1,28 +1,28 @@
 /**
  * `p.run`: the handle through which a workflow signals, asks, awaits and cancels another run.
  */
-import { brokenBy, lastOp, use, type Scope } from "../../interpreter/for-code.js";
-import type { Json, ResultOut } from "../../../protocol/http/responses.js";
-import { replyIn, askWaitMs, endedText, notTakenText, type Question } from "../../../runs/format/ask.js";
-import { isGoneResult } from "../../../protocol/frozen/gone.js";
-import { resultChannel } from "../../../protocol/frozen/names.js";
-import { replyChannel, requestChannel } from "../../../protocol/names.js";
-import { secret, inRound } from "../../../runs/format/random.js";
-import { after, recv, sending, type Case } from "../../values/cases.js";
-import { validateStored } from "../../values/channel.js";
-import { limitMs, type Duration } from "../../values/duration.js";
-import { Failure, readError, SlctError } from "../../values/errors.js";
-import { runIdOf } from "../../values/reference.js";
-import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../../values/shape.js";
-import { storedHeaders } from "../../values/start.js";
-import { endedError, topicName, type Topic } from "../../values/topics.js";
-import type { OtherRun } from "../context.js";
-import { awaitRun, cancelRun, resultOfRun } from "./effects.js";
-import { tellRun } from "./inboxes.js";
-import type { Instance } from "../replay/instance.js";
-import { signalIdAt } from "./message-keys.js";
-import { causedBy, causesOf } from "../replay/thrown.js";
-import { endless, racing, selectIn, synchronous } from "./waiting.js";
+import { brokenBy, lastOp, use, type Scope } from "../../interpreter/for-code.ts";
+import type { Json, ResultOut } from "../../../protocol/http/responses.ts";
+import { replyIn, askWaitMs, endedText, notTakenText, type Question } from "../../../runs/format/ask.ts";
+import { isGoneResult } from "../../../protocol/frozen/gone.ts";
+import { resultChannel } from "../../../protocol/frozen/names.ts";
+import { replyChannel, requestChannel } from "../../../protocol/names.ts";
+import { secret, inRound } from "../../../runs/format/random.ts";
+import { after, recv, sending, type Case } from "../../values/cases.ts";
+import { validateStored } from "../../values/channel.ts";
+import { limitMs, type Duration } from "../../values/duration.ts";
+import { Failure, readError, SlctError } from "../../values/errors.ts";
+import { runIdOf } from "../../values/reference.ts";
+import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../../values/shape.ts";
+import { storedHeaders } from "../../values/start.ts";
+import { endedError, topicName, type Topic } from "../../values/topics.ts";
+import type { OtherRun } from "../context.ts";
+import { awaitRun, cancelRun, resultOfRun } from "./effects.ts";
+import { tellRun } from "./inboxes.ts";
+import type { Instance } from "../replay/instance.ts";
+import { signalIdAt } from "./message-keys.ts";
+import { causedBy, causesOf } from "../replay/thrown.ts";
+import { endless, racing, selectIn, synchronous } from "./waiting.ts";
 
 export function otherRun(
   scope: Scope,

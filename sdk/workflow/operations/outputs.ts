@@ -2,13 +2,13 @@
  * Keeps what the schema of a signal, a request or a channel has made of a value. A replay takes that from the journal,
  * because a schema may read the clock, draw an ID, or change with a deployment.
  */
-import { step } from "../../interpreter/for-code.js";
-import { inlineBytesMax } from "../../../protocol/large-values.js";
-import type { KeptOutput, Stored } from "../../../runs/format/run.js";
-import { validateStored, type ChannelLike, type Read } from "../../values/channel.js";
-import { isTypeOnly } from "../../values/shape.js";
-import { depthMax, walk } from "../../values/stored/walk.js";
-import type { Instance } from "../replay/instance.js";
+import { step } from "../../interpreter/for-code.ts";
+import { inlineBytesMax } from "../../../protocol/large-values.ts";
+import type { KeptOutput, Stored } from "../../../runs/format/run.ts";
+import { validateStored, type ChannelLike, type Read } from "../../values/channel.ts";
+import { isTypeOnly } from "../../values/shape.ts";
+import { depthMax, walk } from "../../values/stored/walk.ts";
+import type { Instance } from "../replay/instance.ts";
 
 /** The service takes 50,000 JSON values in a small commit, which also has the value as it came. */
 const valuesMax = 10_000;

@@ -7,19 +7,19 @@
  * signal or request does so from the start. A value that may not be refused pauses the run instead, and stays there for
  * corrected code.
  */
-import { dropRefusedValue, progressOf, refusalOf, resultOf, type Scope } from "../../interpreter/for-code.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import { readAs } from "../../../runs/format/format.js";
-import { isInboxOf } from "../../../protocol/names.js";
-import { isSchemaError } from "../../values/channel.js";
-import { isSlctError, SlctError, writeError, type Failure } from "../../values/errors.js";
-import { schemaMsMax } from "../accepts.js";
-import type { StepContext } from "../context.js";
-import { unwatched } from "../replay/body.js";
-import type { Instance } from "../replay/instance.js";
-import { causedBy, causedInCompensation, causesOf } from "../replay/thrown.js";
+import { dropRefusedValue, progressOf, refusalOf, resultOf, type Scope } from "../../interpreter/for-code.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import { isInboxOf } from "../../../protocol/names.ts";
+import { isSchemaError } from "../../values/channel.ts";
+import { isSlctError, SlctError, writeError, type Failure } from "../../values/errors.ts";
+import { schemaMsMax } from "../accepts.ts";
+import type { StepContext } from "../context.ts";
+import { unwatched } from "../replay/body.ts";
+import type { Instance } from "../replay/instance.ts";
+import { causedBy, causedInCompensation, causesOf } from "../replay/thrown.ts";
 
 interface Received<T> {
   /** Gives the outcome of the select, or throws the error of the schema. */

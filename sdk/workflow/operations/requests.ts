@@ -2,22 +2,22 @@
  * `p.request`: takes a request in a select, and replies to it. The reply is stored in the same write as what the code
  * does next.
  */
-import { branchOf, isRecorded, newScope, type Scope } from "../../interpreter/for-code.js";
-import type { ResultOut } from "../../../protocol/http/responses.js";
-import { rejection, replyKeyIn, type AskReply } from "../../../runs/format/ask.js";
-import { replyChannel, requestChannel } from "../../../protocol/names.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import { shortError } from "../../../runs/format/values/shorten.js";
-import { recv } from "../../values/cases.js";
-import { checked, validate, type StandardSchema } from "../../values/channel.js";
-import { requestOf } from "../../values/shape.js";
-import type { Asked, Requested } from "../context.js";
-import { unlessClosed } from "./effects.js";
-import { openStoredSignal } from "./inboxes.js";
-import type { Instance, TakenRequest } from "../replay/instance.js";
-import { outputOf } from "./outputs.js";
-import { screening } from "./received.js";
-import { awaitable } from "./waiting.js";
+import { branchOf, isRecorded, newScope, type Scope } from "../../interpreter/for-code.ts";
+import type { ResultOut } from "../../../protocol/http/responses.ts";
+import { rejection, replyKeyIn, type AskReply } from "../../../runs/format/ask.ts";
+import { replyChannel, requestChannel } from "../../../protocol/names.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import { shortError } from "../../../runs/format/values/shorten.ts";
+import { recv } from "../../values/cases.ts";
+import { checked, validate, type StandardSchema } from "../../values/channel.ts";
+import { requestOf } from "../../values/shape.ts";
+import type { Asked, Requested } from "../context.ts";
+import { unlessClosed } from "./effects.ts";
+import { openStoredSignal } from "./inboxes.ts";
+import type { Instance, TakenRequest } from "../replay/instance.ts";
+import { outputOf } from "./outputs.ts";
+import { screening } from "./received.ts";
+import { awaitable } from "./waiting.ts";
 
 /** Refuses a value that was sent straight to the channel, because nobody waits for a reply to that. */
 const hasCaller: StandardSchema = {

@@ -2,7 +2,7 @@
  * Tells which body of a run executes now. A body is a function that gets a `p`, with all the functions that it calls: the
  * workflow, a scope, a branch, an item, an iteration or a compensation.
  */
-import type { Scope } from "../../interpreter/for-code.js";
+import type { Scope } from "../../interpreter/for-code.ts";
 
 export interface Body {
   readonly scope: Scope;

@@ -5,13 +5,13 @@ import {
   failCompensationTurn,
   hasWaitedInTurn,
   postponeCompensation,
-} from "../../interpreter/for-code.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import { compensatingText } from "../../../runs/format/repairs/owed.js";
-import { readable, writeThrown } from "../../values/frames.js";
-import { inBody } from "./body.js";
-import type { Compensation, Instance } from "./instance.js";
-import { bugOf, causesOf } from "./thrown.js";
+} from "../../interpreter/for-code.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import { compensatingText } from "../../../runs/format/repairs/owed.ts";
+import { readable, writeThrown } from "../../values/frames.ts";
+import { inBody } from "./body.ts";
+import type { Compensation, Instance } from "./instance.ts";
+import { bugOf, causesOf } from "./thrown.ts";
 
 /** The most failed compensations that the error message of the run names. */
 const namedMax = 20;

@@ -1,12 +1,12 @@
 /**
  * What a runner needs: the code of a workflow, what is stored of its run, and its surroundings.
  */
-import type { Origin } from "../../interpreter/for-code.js";
-import type { SlctError } from "../../values/errors.js";
-import type { ShelvedValues } from "../../values/stored/shelf.js";
-import type { AnyDefinition } from "../definition.js";
-import type { Interceptor } from "../interceptor.js";
-import type { RunLog } from "../log.js";
+import type { Origin } from "../../interpreter/for-code.ts";
+import type { SlctError } from "../../values/errors.ts";
+import type { ShelvedValues } from "../../values/stored/shelf.ts";
+import type { AnyDefinition } from "../definition.ts";
+import type { Interceptor } from "../interceptor.ts";
+import type { RunLog } from "../log.ts";
 
 export interface Settings extends Origin {
   readonly workflow: AnyDefinition;

@@ -3,14 +3,14 @@
  * so that a retry repeats exactly those. A bug pauses the run, so that it continues from its journal when the code is
  * corrected.
  */
-import type { Run } from "../../interpreter/for-code.js";
-import { Failure, isSlctError, readError, SlctError } from "../../values/errors.js";
-import type { WrittenError } from "../../../runs/format/run.js";
-import { marks } from "../../../runs/format/run.js";
-import { bugReason } from "../../../runs/format/pauses.js";
-import { errorOut } from "../../../runs/views/summary.js";
-import { traceLines } from "../../../runs/format/values/trace.js";
-import { lineIn, writeThrown } from "../../values/frames.js";
+import type { Run } from "../../interpreter/for-code.ts";
+import { Failure, isSlctError, readError, SlctError } from "../../values/errors.ts";
+import type { WrittenError } from "../../../runs/format/run.ts";
+import { marks } from "../../../runs/format/run.ts";
+import { bugReason } from "../../../runs/format/pauses.ts";
+import { errorOut } from "../../../runs/views/summary.ts";
+import { traceLines } from "../../../runs/format/values/trace.ts";
+import { lineIn, writeThrown } from "../../values/frames.ts";
 
 /** What the bodies of loops threw, by the Failure that the code around the loop gets. */
 const bugs = new WeakMap<Failure, unknown>();

@@ -2,7 +2,7 @@
  * Lets a step of the SDK learn of a cancellation at once. Otherwise a worker looks for one only while a step takes
  * long.
  */
-import type { StepContext } from "../context.js";
+import type { StepContext } from "../context.ts";
 
 /**
  * The key in a step's context of the function that looks for new results. `import` and `require` get the same symbol.

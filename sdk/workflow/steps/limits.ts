@@ -1,10 +1,10 @@
 /**
  * The options `rate` and `concurrency` of a step, as the take that each of its attempts makes.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import { keyPart, ruleId, type LimitKind } from "../../../protocol/frozen/limits.js";
-import { countMax, limitKinds, parseBound } from "../../../protocol/limits.js";
-import type { CaseBody, NeedBody } from "../../../protocol/http/requests.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import { keyPart, ruleId, type LimitKind } from "../../../protocol/frozen/limits.ts";
+import { countMax, limitKinds, parseBound } from "../../../protocol/limits.ts";
+import type { CaseBody, NeedBody } from "../../../protocol/http/requests.ts";
 
 /** A limit of a step with options. */
 export interface StepLimit<Limit> {

@@ -2,14 +2,14 @@
  * Calls the option `notes` of a step, and checks what it returns. A mistake there only causes a warning: it must not
  * fail or repeat a step that has done its work.
  */
-import { plainView } from "../../../protocol/forms.js";
-import { present } from "../../../protocol/frozen/present.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import type { StepNotes, StepSummary, Stored } from "../../../runs/format/run.js";
-import { summarizeWithinLimit, summaryCopiesMax } from "../../../runs/format/values/step-summary.js";
-import { restore, toStored } from "../../values/stored/json.js";
-import { isRecord } from "../../values/options.js";
-import type { StepCode } from "./step.js";
+import { plainView } from "../../../protocol/forms.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import type { StepNotes, StepSummary, Stored } from "../../../runs/format/run.ts";
+import { summarizeWithinLimit, summaryCopiesMax } from "../../../runs/format/values/step-summary.ts";
+import { restore, toStored } from "../../values/stored/json.ts";
+import { isRecord } from "../../values/options.ts";
+import type { StepCode } from "./step.ts";
 
 /** What the option `notes` says about a result. @throws what that function throws, and if its notes are wrong */
 export function notesOf({ options }: StepCode, result: Stored): StepNotes | undefined {

@@ -2,13 +2,13 @@
  * Lets a step find out whether its result can be stored, before it returns it. A result that the service refuses pauses
  * the run, which is wrong if an outside party decides its size.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import { inlineBytesMax, storeAdvice, valueBytesMax } from "../../../protocol/large-values.js";
-import { utf8Length } from "../../values/stored/bytes.js";
-import type { Coding } from "../../values/codecs/coding.js";
-import { inlineValuesMax, sizeOf, sizeText } from "../../values/stored/size.js";
-import { measure } from "../../values/stored/walk.js";
-import type { StepContext } from "../context.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { inlineBytesMax, storeAdvice, valueBytesMax } from "../../../protocol/large-values.ts";
+import { utf8Length } from "../../values/stored/bytes.ts";
+import type { Coding } from "../../values/codecs/coding.ts";
+import { inlineValuesMax, sizeOf, sizeText } from "../../values/stored/size.ts";
+import { measure } from "../../values/stored/walk.ts";
+import type { StepContext } from "../context.ts";
 
 /** The key in a step's context that tells how its result is written. `import` and `require` get the same symbol. */
 export const codingOfStep = Symbol.for("slct.coding");

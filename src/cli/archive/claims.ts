@@ -7,9 +7,9 @@
  * the same content, so even a write that arrives hours late changes nothing.
  */
 import { randomBytes } from "node:crypto";
-import { StoreError, type ObjectStore } from "../../../cluster/object-store/store.js";
-import { exits, Stopped } from "../errors.js";
-import { filesAfter } from "./files.js";
+import { StoreError, type ObjectStore } from "../../../cluster/object-store/store.ts";
+import { exits, Stopped } from "../errors.ts";
+import { filesAfter } from "./files.ts";
 
 /** The position of a file in an archive. */
 export interface FilePosition {

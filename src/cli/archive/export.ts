@@ -3,16 +3,16 @@
  * behind the last file, so each end of a run is in exactly one file. That also holds if several exports run at once,
  * because they agree on each file through the store.
  */
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import { ignoring } from "../../../sdk/values/errors.js";
-import { exits, Stopped } from "../errors.js";
-import { spanText } from "../output/text.js";
-import { agreeOnFile, removeClaims } from "./claims.js";
-import { endsIn, hourOf, nextFile, pack, type End } from "./files.js";
-import type { KnownFolder } from "./known-folders.js";
-import { checkStillThere, completeUntil, readProgress, withFile, writeProgress, type Progress } from "./progress.js";
-import { linesOf, runsOf, type Line, type Source } from "./source.js";
-import { copyValues } from "./values.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import { ignoring } from "../../../sdk/values/errors.ts";
+import { exits, Stopped } from "../errors.ts";
+import { spanText } from "../output/text.ts";
+import { agreeOnFile, removeClaims } from "./claims.ts";
+import { endsIn, hourOf, nextFile, pack, type End } from "./files.ts";
+import type { KnownFolder } from "./known-folders.ts";
+import { checkStillThere, completeUntil, readProgress, withFile, writeProgress, type Progress } from "./progress.ts";
+import { linesOf, runsOf, type Line, type Source } from "./source.ts";
+import { copyValues } from "./values.ts";
 
 export interface Export {
   readonly source: Source;

@@ -5,8 +5,8 @@
  */
 import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import { exits, Stopped } from "../errors.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import { exits, Stopped } from "../errors.ts";
 
 /** The number of the format that each line and `export.json` have. */
 export const archiveFormat = 1;

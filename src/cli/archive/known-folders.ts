@@ -5,8 +5,8 @@
 import { hash } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Invocation } from "../invocation.js";
-import { configDirOf } from "../settings.js";
+import type { Invocation } from "../invocation.ts";
+import { configDirOf } from "../settings.ts";
 
 export interface KnownFolder {
   /** An earlier export of this cluster has found or begun an archive there. */

@@ -4,10 +4,10 @@
  * The place to continue is the end of the last exported run, and not a time of this machine. The time of the log never
  * goes back, so no run can end before that place later on, whatever the clocks say.
  */
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import { exits, Stopped, UsageError } from "../errors.js";
-import { option } from "../output/suggestions.js";
-import { archiveFormat, filesAfter, readEnds, type End } from "./files.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import { exits, Stopped, UsageError } from "../errors.ts";
+import { option } from "../output/suggestions.ts";
+import { archiveFormat, filesAfter, readEnds, type End } from "./files.ts";
 
 /** Which runs an archive has. An empty string limits nothing. */
 export interface Scope {

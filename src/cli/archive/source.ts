@@ -1,16 +1,16 @@
 /**
  * Reads the finished runs of a cluster, in the order of their ends, with their timelines.
  */
-import { isReference, keyMark } from "../../../protocol/large-values.js";
-import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/http/runs.js";
-import { isSlctError, type CallOptions, type Client, type Codecs, type SlctError } from "../../../sdk/client.js";
-import { pages, type Page } from "../../../sdk/client/http/request.js";
-import type { Transport } from "../../../sdk/client/http/transport.js";
-import { encode } from "../../../sdk/values/codecs/codec.js";
-import { isRefusedByStore } from "../states/download.js";
-import { exits, isPassing, Stopped, Unfinished } from "../errors.js";
-import type { Timeline } from "../runs/tree.js";
-import { lineOf, type End } from "./files.js";
+import { isReference, keyMark } from "../../../protocol/large-values.ts";
+import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/http/runs.ts";
+import { isSlctError, type CallOptions, type Client, type Codecs, type SlctError } from "../../../sdk/client.ts";
+import { pages, type Page } from "../../../sdk/client/http/request.ts";
+import type { Transport } from "../../../sdk/client/http/transport.ts";
+import { encode } from "../../../sdk/values/codecs/codec.ts";
+import { isRefusedByStore } from "../states/download.ts";
+import { exits, isPassing, Stopped, Unfinished } from "../errors.ts";
+import type { Timeline } from "../runs/tree.ts";
+import { lineOf, type End } from "./files.ts";
 
 export interface Source {
   readonly client: Pick<Client, "listRuns" | "run" | "getTimeline">;

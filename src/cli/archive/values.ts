@@ -1,12 +1,12 @@
 /**
  * Copies the large values that the lines of a file refer to into the archive, because the cluster deletes them after their runs.
  */
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import { transfer } from "../../../cluster/object-store/transfer.js";
-import { isSlctError, SlctError } from "../../../sdk/client.js";
-import { BrokenDownload, DamagedValue, download, isRefusedByStore } from "../states/download.js";
-import { Unfinished } from "../errors.js";
-import { callsOf, checkGivenUp, type Line, type Source } from "./source.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import { transfer } from "../../../cluster/object-store/transfer.ts";
+import { isSlctError, SlctError } from "../../../sdk/client.ts";
+import { BrokenDownload, DamagedValue, download, isRefusedByStore } from "../states/download.ts";
+import { Unfinished } from "../errors.ts";
+import { callsOf, checkGivenUp, type Line, type Source } from "./source.ts";
 
 /** If the download of a value breaks off this often, the export stops. */
 const downloadsMax = 12;

@@ -4,32 +4,32 @@
 import { createWriteStream, existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { BackupFolder } from "../../../cluster/backup/folder.js";
-import { readContents, type Contents } from "../../../cluster/backup/offline/contents.js";
-import { rescue } from "../../../cluster/backup/offline/rescue.js";
-import { move, syncDirectory } from "../../../cluster/disk/directory.js";
-import { withScratch } from "../../../cluster/disk/scratch.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { placeKeys } from "../../../cluster/settings/rules.js";
+import { BackupFolder } from "../../../cluster/backup/folder.ts";
+import { readContents, type Contents } from "../../../cluster/backup/offline/contents.ts";
+import { rescue } from "../../../cluster/backup/offline/rescue.ts";
+import { move, syncDirectory } from "../../../cluster/disk/directory.ts";
+import { withScratch } from "../../../cluster/disk/scratch.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { placeKeys } from "../../../cluster/settings/rules.ts";
 import {
   checkUnused,
   restoredMarkOf,
   restoreNode,
   type Inspected,
   type NewNode,
-} from "../../../cluster/snapshots/restore.js";
-import { settingRows } from "../../../protocol/http/config.js";
-import { releaseCommand } from "../../../protocol/http/holds.js";
-import { SlctError } from "../../../sdk/client.js";
-import { newEmbeddedNode } from "../../embedded/new-node.js";
-import { ConfigError, parseConfig } from "../../node/config/config.js";
-import { flagOf, variableOf } from "../../node/config/options.js";
-import { exits, noteOf, Stopped, Unfinished, UsageError } from "../errors.js";
-import type { Invocation } from "../invocation.js";
-import type { Output } from "../output/output.js";
-import { quoted } from "../output/suggestions.js";
-import { readSettings } from "../setup/init.js";
-import type { Shell } from "../shell.js";
+} from "../../../cluster/snapshots/restore.ts";
+import { settingRows } from "../../../protocol/http/config.ts";
+import { releaseCommand } from "../../../protocol/http/holds.ts";
+import { SlctError } from "../../../sdk/client.ts";
+import { newEmbeddedNode } from "../../embedded/new-node.ts";
+import { ConfigError, parseConfig } from "../../node/config/config.ts";
+import { flagOf, variableOf } from "../../node/config/options.ts";
+import { exits, noteOf, Stopped, Unfinished, UsageError } from "../errors.ts";
+import type { Invocation } from "../invocation.ts";
+import type { Output } from "../output/output.ts";
+import { quoted } from "../output/suggestions.ts";
+import { readSettings } from "../setup/init.ts";
+import type { Shell } from "../shell.ts";
 import {
   fetchArchive,
   isStoreUrl,
@@ -41,8 +41,8 @@ import {
   withArchive,
   type Moment,
   type Source,
-} from "./continuous.js";
-import { remove } from "./removal.js";
+} from "./continuous.ts";
+import { remove } from "./removal.ts";
 import {
   certainLacks,
   checkValues,
@@ -56,7 +56,7 @@ import {
   stageValues,
   type Gathered,
   type Places,
-} from "./values.js";
+} from "./values.ts";
 
 const downloadsMax = 3;
 /** The response to a backup request can take this long, because the node first writes its records to its disk. */

@@ -5,21 +5,21 @@ import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { readContents, type Contents } from "../../../cluster/backup/offline/contents.js";
-import { pointText } from "../../../cluster/backup/download.js";
-import { findBackup, type Search } from "../../../cluster/backup/find.js";
-import type { BackupFolder } from "../../../cluster/backup/folder.js";
-import { withScratch } from "../../../cluster/disk/scratch.js";
-import { StorageError } from "../../../cluster/disk/storage-error.js";
-import { restoreToPoint, type Restored } from "../../../cluster/backup/offline/point-in-time.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { readBackupKeys } from "../../node/backup-keys.js";
-import { ConfigError } from "../../node/config/config.js";
-import { variableOf } from "../../node/config/options.js";
-import { checkValues, lacksOut, lacksText, sourceOfStores, sourcesOfFolder, type Places } from "./values.js";
-import { exits, noteOf, Stopped, UsageError } from "../errors.js";
-import type { Output } from "../output/output.js";
+import { readContents, type Contents } from "../../../cluster/backup/offline/contents.ts";
+import { pointText } from "../../../cluster/backup/download.ts";
+import { findBackup, type Search } from "../../../cluster/backup/find.ts";
+import type { BackupFolder } from "../../../cluster/backup/folder.ts";
+import { withScratch } from "../../../cluster/disk/scratch.ts";
+import { StorageError } from "../../../cluster/disk/storage-error.ts";
+import { restoreToPoint, type Restored } from "../../../cluster/backup/offline/point-in-time.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { readBackupKeys } from "../../node/backup-keys.ts";
+import { ConfigError } from "../../node/config/config.ts";
+import { variableOf } from "../../node/config/options.ts";
+import { checkValues, lacksOut, lacksText, sourceOfStores, sourcesOfFolder, type Places } from "./values.ts";
+import { exits, noteOf, Stopped, UsageError } from "../errors.ts";
+import type { Output } from "../output/output.ts";
 
 /** The flags that say which backup, and which moment of it. */
 export interface Moment {

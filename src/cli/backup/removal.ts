@@ -1,13 +1,13 @@
 /**
  * `slct backup remove URL`: deletes the continuous backup of a cluster that no longer runs.
  */
-import { removeBackup } from "../../../cluster/backup/offline/removal.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { variableOf } from "../../node/config/options.js";
-import { isStoreUrl, searchOf, type Source } from "./continuous.js";
-import { exits, noteOf, UsageError } from "../errors.js";
-import type { Output } from "../output/output.js";
+import { removeBackup } from "../../../cluster/backup/offline/removal.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { variableOf } from "../../node/config/options.ts";
+import { isStoreUrl, searchOf, type Source } from "./continuous.ts";
+import { exits, noteOf, UsageError } from "../errors.ts";
+import type { Output } from "../output/output.ts";
 
 /** @returns the exit code */
 export async function remove(out: Output, source: Source, isForced: boolean): Promise<number> {

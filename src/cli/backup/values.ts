@@ -2,24 +2,24 @@
  * The large values of a backup, for the commands that make, test and restore one: where they are read, where they go, and
  * what is said about those that are missing.
  */
-import { isCertain, type Contents } from "../../../cluster/backup/offline/contents.js";
-import { forEachAhead } from "../../../cluster/backup/ahead.js";
-import type { BackupFolder } from "../../../cluster/backup/folder.js";
-import { attachValues, readAttached } from "../../../cluster/snapshots/attached-values.js";
-import { copiesSource } from "../../../cluster/values/copies.js";
-import { objectName } from "../../../cluster/values/names.js";
-import type { Need } from "../../../cluster/values/references.js";
-import { copyValue, storesSource, type Copied, type Source } from "../../../cluster/values/sources.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { StoreError, type ObjectStore, type Upload } from "../../../cluster/object-store/store.js";
-import { valuesFileOf } from "../../../migrations/backup-values.js";
-import { keyText, type Key } from "../../../protocol/large-values.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { isSlctError } from "../../../sdk/client.js";
-import type { Transport } from "../../../sdk/client/http/transport.js";
-import { localValuesOf } from "../../node/stores.js";
-import { isRefusedByStore } from "../states/download.js";
-import { exitCodeOf, exits, noteOf, Stopped } from "../errors.js";
+import { isCertain, type Contents } from "../../../cluster/backup/offline/contents.ts";
+import { forEachAhead } from "../../../cluster/backup/ahead.ts";
+import type { BackupFolder } from "../../../cluster/backup/folder.ts";
+import { attachValues, readAttached } from "../../../cluster/snapshots/attached-values.ts";
+import { copiesSource } from "../../../cluster/values/copies.ts";
+import { objectName } from "../../../cluster/values/names.ts";
+import type { Need } from "../../../cluster/values/references.ts";
+import { copyValue, storesSource, type Copied, type Source } from "../../../cluster/values/sources.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { StoreError, type ObjectStore, type Upload } from "../../../cluster/object-store/store.ts";
+import { valuesFileOf } from "../../../migrations/backup-values.ts";
+import { keyText, type Key } from "../../../protocol/large-values.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { isSlctError } from "../../../sdk/client.ts";
+import type { Transport } from "../../../sdk/client/http/transport.ts";
+import { localValuesOf } from "../../node/stores.ts";
+import { isRefusedByStore } from "../states/download.ts";
+import { exitCodeOf, exits, noteOf, Stopped } from "../errors.ts";
 
 /** Where a command looks for values. */
 export interface Places {

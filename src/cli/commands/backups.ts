@@ -2,10 +2,10 @@
  * `slct backup` and `slct restore`. They load the code of a node only when they run.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { instant, whole } from "../input/arguments.js";
-import { UsageError } from "../errors.js";
-import { invocationOf } from "../invocation.js";
-import { act, outputOf } from "../shell.js";
+import { instant, whole } from "../input/arguments.ts";
+import { UsageError } from "../errors.ts";
+import { invocationOf } from "../invocation.ts";
+import { act, outputOf } from "../shell.ts";
 
 /** JavaScript takes a date alone for UTC, and one with a time for local. */
 const localInstant = (text: string) => instant(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00` : text);
@@ -59,7 +59,7 @@ export function addBackup(program: Command): void {
       "after `remove`: also if no restored cluster has a backup at that URL. Large values then stay, unless --values-to names their store",
     )
     .action(async (file, url, { stale, dataDir, withoutValues, allowMissingValues, ...flags }, command) => {
-      const { backUp, backUpDirectory, check, removeFrom } = await import("../backup/backups.js");
+      const { backUp, backUpDirectory, check, removeFrom } = await import("../backup/backups.ts");
       const out = outputOf(command);
       const invocation = invocationOf(command);
       // These are no subcommands, because `slct backup verify` saves a file of that name.
@@ -104,6 +104,6 @@ export function addRestore(program: Command): void {
     .option("--members <list>", "all members of the new cluster: ID=HOST:PORT=URL,…")
     .action(async (options, command) => {
       process.umask(0o077);
-      await (await import("../backup/backups.js")).restore(outputOf(command), invocationOf(command), options);
+      await (await import("../backup/backups.ts")).restore(outputOf(command), invocationOf(command), options);
     });
 }

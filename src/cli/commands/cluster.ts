@@ -3,15 +3,15 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "@commander-js/extra-typings";
-import { createClient, durationMs, SlctError } from "../../../sdk/client.js";
-import { machineOf, time, whole } from "../input/arguments.js";
-import { bench } from "../bench.js";
-import { isPassing, Unfinished, UsageError } from "../errors.js";
-import { confirm } from "../input/input.js";
-import { act, show, type Shell } from "../shell.js";
-import { problemsOf } from "../../../protocol/health.js";
-import { statusText } from "../output/status.js";
-import { addBackup } from "./backups.js";
+import { createClient, durationMs, SlctError } from "../../../sdk/client.ts";
+import { machineOf, time, whole } from "../input/arguments.ts";
+import { bench } from "../bench.ts";
+import { isPassing, Unfinished, UsageError } from "../errors.ts";
+import { confirm } from "../input/input.ts";
+import { act, show, type Shell } from "../shell.ts";
+import { problemsOf } from "../../../protocol/health.ts";
+import { statusText } from "../output/status.ts";
+import { addBackup } from "./backups.ts";
 
 /** The time for a change of the members or the leader. It may have to wait for an election. */
 const changeMs = 15_000;

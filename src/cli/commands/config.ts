@@ -3,14 +3,14 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { Option, type Command } from "@commander-js/extra-typings";
-import { settingKeys, settingRows, settingText } from "../../../protocol/http/config.js";
-import type { ConfigBody, ConfigChangedOut, ConfigOut, DeletesOut, SettingKey } from "../../../protocol/http/config.js";
-import { ambiguityOf, parseDuration } from "../../../protocol/duration.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { byteCountText } from "../../../runs/views/value-text.js";
-import { noteOf, UsageError } from "../errors.js";
-import { act, type Shell } from "../shell.js";
-import { timeText, visible } from "../output/text.js";
+import { settingKeys, settingRows, settingText } from "../../../protocol/http/config.ts";
+import type { ConfigBody, ConfigChangedOut, ConfigOut, DeletesOut, SettingKey } from "../../../protocol/http/config.ts";
+import { ambiguityOf, parseDuration } from "../../../protocol/duration.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { byteCountText } from "../../../runs/views/value-text.ts";
+import { noteOf, UsageError } from "../errors.ts";
+import { act, type Shell } from "../shell.ts";
+import { timeText, visible } from "../output/text.ts";
 
 interface Flags {
   readonly dryRun?: true;

@@ -3,11 +3,11 @@
  */
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
-import { noteOf, UsageError } from "../errors.js";
-import { invocationOf } from "../invocation.js";
-import type { Columns } from "../output/output.js";
-import { checkedTokenFile, contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.js";
-import { outputOf } from "../shell.js";
+import { noteOf, UsageError } from "../errors.ts";
+import { invocationOf } from "../invocation.ts";
+import type { Columns } from "../output/output.ts";
+import { checkedTokenFile, contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.ts";
+import { outputOf } from "../shell.ts";
 
 export function addContexts(program: Command): void {
   const env = () => invocationOf(program).env;

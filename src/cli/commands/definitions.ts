@@ -2,10 +2,10 @@
  * `slct definition`: lists what workers have declared of their workflows and activities, and removes a version after a rollback.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { ownerOf, type DefinedLimit, type DefinitionOut } from "../../../protocol/definitions.js";
-import { UsageError } from "../errors.js";
-import type { Columns } from "../output/output.js";
-import { act, type Shell } from "../shell.js";
+import { ownerOf, type DefinedLimit, type DefinitionOut } from "../../../protocol/definitions.ts";
+import { UsageError } from "../errors.ts";
+import type { Columns } from "../output/output.ts";
+import { act, type Shell } from "../shell.ts";
 
 export function addDefinitions(program: Command): void {
   const definition = program.command("definition").description("list and remove definitions of workflows");

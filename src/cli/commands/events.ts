@@ -2,9 +2,9 @@
  * `slct events`: the changes of states and channels.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { EventOut } from "../../../sdk/client.js";
-import { whole } from "../input/arguments.js";
-import { act } from "../shell.js";
+import type { EventOut } from "../../../sdk/client.ts";
+import { whole } from "../input/arguments.ts";
+import { act } from "../shell.ts";
 
 export function addEvents(program: Command): void {
   program

@@ -2,14 +2,14 @@
  * `slct hold` and `slct release`: keep the workers away from a workflow, a namespace or the cluster.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { splitId } from "../../../protocol/frozen/names.js";
-import { holdText, releaseCommand, releaseOutcome, type HoldOut } from "../../../protocol/http/holds.js";
-import { isWorkflowName } from "../../../protocol/names.js";
-import { nearest } from "../../../protocol/near.js";
-import { ignoring } from "../../../sdk/values/errors.js";
-import { Stopped, UsageError, exits } from "../errors.js";
-import { act, type Shell } from "../shell.js";
-import { visible } from "../output/text.js";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import { holdText, releaseCommand, releaseOutcome, type HoldOut } from "../../../protocol/http/holds.ts";
+import { isWorkflowName } from "../../../protocol/names.ts";
+import { nearest } from "../../../protocol/near.ts";
+import { ignoring } from "../../../sdk/values/errors.ts";
+import { Stopped, UsageError, exits } from "../errors.ts";
+import { act, type Shell } from "../shell.ts";
+import { visible } from "../output/text.ts";
 
 export function addHolds(program: Command): void {
   const command = (name: string, text: string) =>

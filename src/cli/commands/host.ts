@@ -2,11 +2,11 @@
  * `slct host`: its flags, which have the names and ranges of those of a node. The program: src/host/program.ts.
  */
 import { InvalidArgumentError, type Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import type { Option } from "../../node/config/option-kinds.js";
-import { options } from "../../node/config/options.js";
-import { whole } from "../input/arguments.js";
-import { UsageError } from "../errors.js";
-import { endpointsOf } from "../settings.js";
+import type { Option } from "../../node/config/option-kinds.ts";
+import { options } from "../../node/config/options.ts";
+import { whole } from "../input/arguments.ts";
+import { UsageError } from "../errors.ts";
+import { endpointsOf } from "../settings.ts";
 
 /** Flags of all commands that a host must not take: the token and the namespace are those of each worker. */
 const refused = { tokenFile: "--token-file", namespace: "--namespace", codec: "--codec" };
@@ -46,7 +46,7 @@ export function addHost(program: Command): void {
         throw new UsageError("--tls-cert and --tls-key belong together");
       const tls = tlsCert !== undefined && { tls: [tlsCert, tlsKey ?? ""] as const };
       const endpoints = endpointsOf(common, process.env);
-      await (await import("../../host/program.js")).runHost({ ...flags, ...tls, allowHost, endpoints });
+      await (await import("../../host/program.ts")).runHost({ ...flags, ...tls, allowHost, endpoints });
     });
 }
 

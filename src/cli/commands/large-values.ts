@@ -6,16 +6,16 @@ import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { buffer } from "node:stream/consumers";
 import type { Command } from "@commander-js/extra-typings";
-import { isBytes, type SweepOut, type ValueCountOut } from "../../../protocol/large-values.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { byteCountText } from "../../../runs/views/value-text.js";
-import type { Codecs } from "../../../sdk/client.js";
-import { randomHex } from "../../../sdk/client/http/request.js";
-import { key } from "../input/arguments.js";
-import { download } from "../states/download.js";
-import { exits, Stopped, UsageError } from "../errors.js";
-import { act, type Shell } from "../shell.js";
-import { ageText, visible } from "../output/text.js";
+import { isBytes, type SweepOut, type ValueCountOut } from "../../../protocol/large-values.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { byteCountText } from "../../../runs/views/value-text.ts";
+import type { Codecs } from "../../../sdk/client.ts";
+import { randomHex } from "../../../sdk/client/http/request.ts";
+import { key } from "../input/arguments.ts";
+import { download } from "../states/download.ts";
+import { exits, Stopped, UsageError } from "../errors.ts";
+import { act, type Shell } from "../shell.ts";
+import { ageText, visible } from "../output/text.ts";
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 

@@ -2,14 +2,14 @@
  * `slct limit`: lists the limits of definitions and of takes, and changes them while runs wait.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import type { LimitKind } from "../../../protocol/frozen/limits.js";
-import { limitKinds, type LimitOut } from "../../../protocol/limits.js";
-import { limitRows, limitTexts, type LimitRow } from "../../../runs/views/limits.js";
-import type { LimitValues } from "../../../sdk/client/runs/limits.js";
-import { key } from "../input/arguments.js";
-import { UsageError } from "../errors.js";
-import type { Columns } from "../output/output.js";
-import { act, show, type Shell } from "../shell.js";
+import type { LimitKind } from "../../../protocol/frozen/limits.ts";
+import { limitKinds, type LimitOut } from "../../../protocol/limits.ts";
+import { limitRows, limitTexts, type LimitRow } from "../../../runs/views/limits.ts";
+import type { LimitValues } from "../../../sdk/client/runs/limits.ts";
+import { key } from "../input/arguments.ts";
+import { UsageError } from "../errors.ts";
+import type { Columns } from "../output/output.ts";
+import { act, show, type Shell } from "../shell.ts";
 
 type Choice = Pick<LimitValues, "key" | "keyed">;
 type Values = { readonly [Kind in LimitKind]?: string | null };

@@ -7,9 +7,9 @@ export function addLogin(program: Command): void {
   program
     .command("login")
     .description("sign in at the issuer of the cluster, with a code that you confirm in a browser")
-    .action(async (_, command) => (await import("../login/actions.js")).logIn(command));
+    .action(async (_, command) => (await import("../login/actions.ts")).logIn(command));
   program
     .command("logout")
     .description("delete your sign-in for this cluster, and revoke it at the issuer")
-    .action(async (_, command) => (await import("../login/actions.js")).logOut(command));
+    .action(async (_, command) => (await import("../login/actions.ts")).logOut(command));
 }

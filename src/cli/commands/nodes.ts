@@ -4,11 +4,11 @@
  * They load the code of a node only when they run, so that all other commands start quickly.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { whole } from "../input/arguments.js";
-import { invocationOf } from "../invocation.js";
-import { outputOf } from "../shell.js";
-import { newToken } from "../setup/token.js";
-import { addRestore } from "./backups.js";
+import { whole } from "../input/arguments.ts";
+import { invocationOf } from "../invocation.ts";
+import { outputOf } from "../shell.ts";
+import { newToken } from "../setup/token.ts";
+import { addRestore } from "./backups.ts";
 
 export function addDev(program: Command): void {
   program
@@ -21,13 +21,13 @@ export function addDev(program: Command): void {
     .option("--test", "serve a cluster in memory with virtual time, for tests in other languages")
     .allowUnknownOption()
     .action(async (flags, { test, ...options }) => {
-      if (test) await (await import("../local/dev-test.js")).devTest(flags, options);
-      else await (await import("../local/dev.js")).dev(flags, options);
+      if (test) await (await import("../local/dev-test.ts")).devTest(flags, options);
+      else await (await import("../local/dev.ts")).dev(flags, options);
     });
   program
     .command("console")
     .description("print the address of the web console, and open it")
-    .action(async (_, command) => (await import("../local/console.js")).openConsole(command));
+    .action(async (_, command) => (await import("../local/console.ts")).openConsole(command));
 }
 
 export function addNodes(program: Command): void {
@@ -43,8 +43,8 @@ export function addNodes(program: Command): void {
     .option("--from <dir>", "make this folder of an embedded node the first node of the cluster")
     .option("--values-to <url>", "where all nodes keep large values: s3://BUCKET/PREFIX, or a shared file:/FOLDER")
     .action(async (hosts, { from, ...options }) => {
-      if (from === undefined) process.stdout.write((await import("../setup/init.js")).init(hosts, options));
-      else process.stdout.write(await (await import("../setup/grow.js")).grow(from, hosts, options));
+      if (from === undefined) process.stdout.write((await import("../setup/init.ts")).init(hosts, options));
+      else process.stdout.write(await (await import("../setup/grow.ts")).grow(from, hosts, options));
     });
   program
     .command("check [node-flags...]")
@@ -52,7 +52,7 @@ export function addNodes(program: Command): void {
     .option("--settings <file>", "read the SLCT_* variables from this file, not from the environment")
     .allowUnknownOption()
     .action(async (flags, { settings }, command) => {
-      const { check } = await import("../setup/check.js");
+      const { check } = await import("../setup/check.ts");
       const invocation = invocationOf(command);
       invocation.exitCode = await check(outputOf(command), flags, settings, invocation.stop.signal);
     });
@@ -64,7 +64,7 @@ export function addNodes(program: Command): void {
   program
     .command("embed")
     .description("keep an embedded node running for a program in another language, with JSON lines on stdin and stdout")
-    .action(async () => (await import("../local/embed.js")).embedForProgram());
+    .action(async () => (await import("../local/embed.ts")).embedForProgram());
   addRestore(program);
 }
 

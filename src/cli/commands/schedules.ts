@@ -2,19 +2,19 @@
  * `slct schedule`: lists schedules, starts their runs by hand, and pauses or removes them. Programs create them.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { prefixOf, scheduleName } from "../../../protocol/names.js";
-import { nearest } from "../../../protocol/near.js";
-import { SlctError } from "../../../sdk/client.js";
-import type { Schedules, ScheduleView } from "../../../sdk/schedules.js";
-import { ignoring } from "../../../sdk/values/errors.js";
-import { instant } from "../input/arguments.js";
-import { noteOf } from "../errors.js";
-import { confirm } from "../input/input.js";
-import type { Columns } from "../output/output.js";
-import { skippedText } from "../../../runs/views/change-text.js";
-import { scheduleIn, scheduleTexts } from "../../../runs/views/schedules.js";
-import { act, show, type Shell } from "../shell.js";
-import { aligned } from "../output/text.js";
+import { prefixOf, scheduleName } from "../../../protocol/names.ts";
+import { nearest } from "../../../protocol/near.ts";
+import { SlctError } from "../../../sdk/client.ts";
+import type { Schedules, ScheduleView } from "../../../sdk/schedules.ts";
+import { ignoring } from "../../../sdk/values/errors.ts";
+import { instant } from "../input/arguments.ts";
+import { noteOf } from "../errors.ts";
+import { confirm } from "../input/input.ts";
+import type { Columns } from "../output/output.ts";
+import { skippedText } from "../../../runs/views/change-text.ts";
+import { scheduleIn, scheduleTexts } from "../../../runs/views/schedules.ts";
+import { act, show, type Shell } from "../shell.ts";
+import { aligned } from "../output/text.ts";
 
 const changes = {
   pause: { done: "paused", field: "Paused" },
@@ -65,7 +65,7 @@ export function addSchedules(program: Command): void {
 
 /** Loads the code of schedules only when it is needed, because it would slow down the start of every command. */
 async function schedulesOf({ client }: Shell): Promise<Schedules> {
-  return (await import("../../../sdk/schedules.js")).schedules(client);
+  return (await import("../../../sdk/schedules.ts")).schedules(client);
 }
 
 async function readAll(shell: Shell): Promise<ScheduleView[]> {

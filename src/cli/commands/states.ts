@@ -2,22 +2,22 @@
  * `slct state` and `slct chan`: look at states and channels, and repair them.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { SlctError, type ChannelOut, type StateOut } from "../../../sdk/client.js";
-import type { CountsOut } from "../../../protocol/http/responses.js";
-import { channelPath } from "../../../sdk/client/states/channels.js";
-import { readJournal } from "../../../sdk/client/states/states.js";
-import { objectionToChange, type Change } from "../../../runs/format/internal.js";
-import { pageMax, statePath } from "../../../protocol/http/paths.js";
-import { instant, whole } from "../input/arguments.js";
-import { channelText } from "../output/channel-text.js";
-import { since, stateText, statusText, waitText } from "../output/describe.js";
-import { editState } from "../states/edit.js";
-import { refuseUnclearFilters } from "../input/filter-flags.js";
-import { importStates } from "../states/import.js";
-import { confirm, inputLines } from "../input/input.js";
-import { valueOf, writeJson } from "../output/json.js";
-import { askAt, each, list } from "../many.js";
-import { act, show, type Request, type Shell } from "../shell.js";
+import { SlctError, type ChannelOut, type StateOut } from "../../../sdk/client.ts";
+import type { CountsOut } from "../../../protocol/http/responses.ts";
+import { channelPath } from "../../../sdk/client/states/channels.ts";
+import { readJournal } from "../../../sdk/client/states/states.ts";
+import { objectionToChange, type Change } from "../../../runs/format/internal.ts";
+import { pageMax, statePath } from "../../../protocol/http/paths.ts";
+import { instant, whole } from "../input/arguments.ts";
+import { channelText } from "../output/channel-text.ts";
+import { since, stateText, statusText, waitText } from "../output/describe.ts";
+import { editState } from "../states/edit.ts";
+import { refuseUnclearFilters } from "../input/filter-flags.ts";
+import { importStates } from "../states/import.ts";
+import { confirm, inputLines } from "../input/input.ts";
+import { valueOf, writeJson } from "../output/json.ts";
+import { askAt, each, list } from "../many.ts";
+import { act, show, type Request, type Shell } from "../shell.ts";
 
 const idsHelp = "- reads the IDs from the standard input";
 

@@ -5,19 +5,19 @@
  * dies meanwhile, or when the user repeats the command with the same `--request-id`.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import { SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
-import { decodeResult } from "../../../sdk/client/states/channel-values.js";
-import { channelPath } from "../../../sdk/client/states/channels.js";
-import { endOfLeg, inLegs, randomHex } from "../../../sdk/client/http/request.js";
-import { encodeSent } from "../../../sdk/values/codecs/encoded-values.js";
-import { key, time } from "../input/arguments.js";
-import { readCase } from "../input/cases.js";
-import { noteOf, Unfinished, UsageError } from "../errors.js";
-import { inputLines } from "../input/input.js";
-import { valueOf, writeJson } from "../output/json.js";
-import { repeatable, type OnEffect } from "../repeatable.js";
-import { act, type Shell } from "../shell.js";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import { SlctError, type Json, type ResultOut } from "../../../sdk/client.ts";
+import { decodeResult } from "../../../sdk/client/states/channel-values.ts";
+import { channelPath } from "../../../sdk/client/states/channels.ts";
+import { endOfLeg, inLegs, randomHex } from "../../../sdk/client/http/request.ts";
+import { encodeSent } from "../../../sdk/values/codecs/encoded-values.ts";
+import { key, time } from "../input/arguments.ts";
+import { readCase } from "../input/cases.ts";
+import { noteOf, Unfinished, UsageError } from "../errors.ts";
+import { inputLines } from "../input/input.ts";
+import { valueOf, writeJson } from "../output/json.ts";
+import { repeatable, type OnEffect } from "../repeatable.ts";
+import { act, type Shell } from "../shell.ts";
 
 interface Options {
   readonly wait?: string;

@@ -2,11 +2,11 @@
  * `slct workers` and `slct queues`: who polls for which workflows, and how many runs wait for them.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { QueueOut, WorkerOut } from "../../../protocol/http/runs.js";
-import { since } from "../output/describe.js";
-import { noteOf } from "../errors.js";
-import type { Columns } from "../output/output.js";
-import { act, show, type Shell } from "../shell.js";
+import type { QueueOut, WorkerOut } from "../../../protocol/http/runs.ts";
+import { since } from "../output/describe.ts";
+import { noteOf } from "../errors.ts";
+import type { Columns } from "../output/output.ts";
+import { act, show, type Shell } from "../shell.ts";
 
 /** A node remembers a poll for this long. */
 const memoryMs = 300_000;

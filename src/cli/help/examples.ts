@@ -2,7 +2,7 @@
  * The end of each `--help`: the notes of the command, and all example lines that use it.
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { notes } from "./notes.js";
+import { notes } from "./notes.ts";
 
 const examples = `
 slct dev --nodes 3 --data ./data

@@ -3,10 +3,10 @@
  */
 import { isIPv6 } from "node:net";
 import { InvalidArgumentError } from "@commander-js/extra-typings";
-import type { Address } from "../../../raft/types.js";
-import { ambiguityOf, parseDuration } from "../../../protocol/duration.js";
-import { member } from "../../node/config/option-kinds.js";
-import { UsageError } from "../errors.js";
+import type { Address } from "../../../raft/types.ts";
+import { ambiguityOf, parseDuration } from "../../../protocol/duration.ts";
+import { member } from "../../node/config/option-kinds.ts";
+import { UsageError } from "../errors.ts";
 
 export function whole(min: number, max = 999_999_999): (text: string) => number {
   return (text) => {

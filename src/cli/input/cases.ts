@@ -2,11 +2,11 @@
  * The cases of a select as people type them: `recv jobs`, `send jobs {"a":1}`, `after 10s`, `at 2027-01-01T00:00Z` and
  * `default`. Names with spaces are in quotes.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import { after, at, otherwise } from "../../../sdk/values/cases.js";
-import { UsageError } from "../errors.js";
-import { valueOf } from "../output/json.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import { after, at, otherwise } from "../../../sdk/values/cases.ts";
+import { UsageError } from "../errors.ts";
+import { valueOf } from "../output/json.ts";
 
 const examples = `A case is: 'recv jobs', 'send jobs {"a":1}', 'after 10s', 'at 2027-01-01T00:00Z', or 'default'`;
 

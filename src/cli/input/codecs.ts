@@ -2,8 +2,8 @@
  * `--codec FILE`: loads the codecs with which a command reads and writes encoded runs. Keys stay on this machine.
  */
 import { pathToFileURL } from "node:url";
-import type { Codec, Codecs } from "../../../sdk/client.js";
-import { UsageError } from "../errors.js";
+import type { Codec, Codecs } from "../../../sdk/client.ts";
+import { UsageError } from "../errors.ts";
 
 const example = 'The file is a module such as: export default encrypted(key), with encrypted from "slct/client"';
 

@@ -3,7 +3,7 @@
  * is not set.
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../errors.ts";
 
 const singleFilters = ["type", "prefix", "status", "code-version", "chan", "where"];
 

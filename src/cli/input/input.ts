@@ -4,9 +4,9 @@
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { addAbortSignal } from "node:stream";
-import { UsageError } from "../errors.js";
-import type { Invocation } from "../invocation.js";
-import { visible } from "../output/text.js";
+import { UsageError } from "../errors.ts";
+import type { Invocation } from "../invocation.ts";
+import { visible } from "../output/text.ts";
 
 /** The maximum length of an input line. The service accepts no value of this size. */
 const lineLengthMax = 4 * 1024 * 1024;

@@ -4,14 +4,14 @@
 import { createReadStream } from "node:fs";
 import { addAbortSignal } from "node:stream";
 import { Option } from "@commander-js/extra-typings";
-import { valueBytesMax } from "../../../protocol/large-values.js";
-import { byteCountText } from "../../../runs/views/value-text.js";
-import type { Json } from "../../../sdk/client.js";
-import { key } from "./arguments.js";
-import { UsageError } from "../errors.js";
-import { decoded } from "./input.js";
-import type { Invocation } from "../invocation.js";
-import { inputOf } from "../output/json.js";
+import { valueBytesMax } from "../../../protocol/large-values.ts";
+import { byteCountText } from "../../../runs/views/value-text.ts";
+import type { Json } from "../../../sdk/client.ts";
+import { key } from "./arguments.ts";
+import { UsageError } from "../errors.ts";
+import { decoded } from "./input.ts";
+import type { Invocation } from "../invocation.ts";
+import { inputOf } from "../output/json.ts";
 
 export interface ValueFlags {
   readonly file?: string;

@@ -5,8 +5,8 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { check, CheckOptions } from "../../../sdk/sdk.js";
-import { UsageError } from "../errors.js";
+import type { check, CheckOptions } from "../../../sdk/sdk.ts";
+import { UsageError } from "../errors.ts";
 
 const exported = ["workflows", "activities", "codec", "interceptors"] as const;
 
@@ -35,7 +35,7 @@ export async function loadWorkflows(file: string): Promise<Loaded> {
   const code = Object.fromEntries(exported.flatMap((name) => (module[name] ? [[name, module[name]]] : [])));
   // The check uses the SDK of the user's project, because the workers will have that one.
   const sdk = (await packageAt(path, "slct-sdk/sdk")) ?? (await packageAt(path, "slct/sdk"));
-  return { code, check: sdk?.["check"] ?? (await import("../../../sdk/sdk.js")).check } as Loaded;
+  return { code, check: sdk?.["check"] ?? (await import("../../../sdk/sdk.ts")).check } as Loaded;
 }
 
 /** A package as the module at `path` would get it. Undefined if its project does not have it. */

@@ -4,11 +4,11 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { defaultLimits } from "../../../api/rules.js";
-import { compactJson } from "../../../api/wire/json/reader.js";
-import { readIfThere, replaceFile } from "../../../cluster/disk/directory.js";
-import { isEmbedded } from "../../embedded/folder.js";
-import { freePorts } from "./free-ports.js";
+import { defaultLimits } from "../../../api/rules.ts";
+import { compactJson } from "../../../api/wire/json/reader.ts";
+import { readIfThere, replaceFile } from "../../../cluster/disk/directory.ts";
+import { isEmbedded } from "../../embedded/folder.ts";
+import { freePorts } from "./free-ports.ts";
 
 export interface ClusterMember {
   readonly id: string;

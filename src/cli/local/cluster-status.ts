@@ -2,7 +2,7 @@
  * Reads the status of running nodes over HTTP, for scripts that wait for a condition.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { ClusterOut, NodeOut } from "../../../protocol/http/responses.js";
+import type { ClusterOut, NodeOut } from "../../../protocol/http/responses.ts";
 
 const requestMs = 2000;
 const stepMs = 50;

@@ -2,10 +2,10 @@
  * `slct console`: prints the address of the web console, and opens it.
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { openBrowser } from "./browser.js";
-import { untilStopped } from "./run-nodes.js";
-import { endpointsOf, folderOf } from "../settings.js";
-import { reachPlace } from "../shell.js";
+import { openBrowser } from "./browser.ts";
+import { untilStopped } from "./run-nodes.ts";
+import { endpointsOf, folderOf } from "../settings.ts";
+import { reachPlace } from "../shell.ts";
 
 const hourMs = 3_600_000;
 

@@ -1,9 +1,9 @@
 /**
  * `slct dev --demo`: runs a small shop, and opens the order that waits for its approval in the console.
  */
-import { createClient } from "../../../sdk/client.js";
-import { openBrowser } from "./browser.js";
-import { demoLimit, demoQuery, demoSchedule, largeOrder, openShop } from "./shop.js";
+import { createClient } from "../../../sdk/client.ts";
+import { openBrowser } from "./browser.ts";
+import { demoLimit, demoQuery, demoSchedule, largeOrder, openShop } from "./shop.ts";
 
 /** Runs the shop until `ended` resolves. @param slct how to call the command */
 export async function demo(endpoints: readonly string[], slct: string, ended: Promise<unknown>): Promise<void> {

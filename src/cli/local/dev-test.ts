@@ -2,10 +2,10 @@
  * `slct dev --test`: the cluster of `slct/testing` behind a port, for tests in other languages. See docs/api/testing.md.
  */
 import { fstatSync } from "node:fs";
-import { TestServer } from "../../testing/server/server.js";
-import { onSignal } from "../../node/signals.js";
-import { UsageError } from "../errors.js";
-import { untilStopped } from "./run-nodes.js";
+import { TestServer } from "../../testing/server/server.ts";
+import { onSignal } from "../../node/signals.ts";
+import { UsageError } from "../errors.ts";
+import { untilStopped } from "./run-nodes.ts";
 
 export async function devTest(flags: readonly string[], { port = 0, ...others }: { readonly port?: number }) {
   const [other] = [...Object.keys(others).map((name) => `--${name}`), ...flags];

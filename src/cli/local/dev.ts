@@ -4,12 +4,12 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ownValuesName } from "../../../cluster/disk/directory.js";
-import { onSignal } from "../../node/signals.js";
-import { UsageError } from "../errors.js";
-import { openCluster, type Wanted } from "./cluster-file.js";
-import { isFree } from "./free-ports.js";
-import { runNodes, untilStopped } from "./run-nodes.js";
+import { ownValuesName } from "../../../cluster/disk/directory.ts";
+import { onSignal } from "../../node/signals.ts";
+import { UsageError } from "../errors.ts";
+import { openCluster, type Wanted } from "./cluster-file.ts";
+import { isFree } from "./free-ports.ts";
+import { runNodes, untilStopped } from "./run-nodes.ts";
 
 interface DevOptions extends Wanted {
   readonly data?: string;
@@ -39,7 +39,7 @@ Data: ${data ?? `${dir}, deleted at the end (--data DIR keeps it)`}. Stop: Ctrl-
 
 `);
       const ended = Promise.race([stopped, Promise.all(nodes.map((node) => node.ended))]);
-      if (demo) await (await import("./demo.js")).demo(apis, slct, ended);
+      if (demo) await (await import("./demo.ts")).demo(apis, slct, ended);
       else
         process.stdout.write(`Start a run in another terminal. It waits until a worker has its workflow:
 

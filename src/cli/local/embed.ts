@@ -8,14 +8,14 @@
  * With `SLCT_EMBED_FOLLOW` each start and each stop of the node gets a line, with `ProcessToken`.
  */
 import { createInterface } from "node:readline";
-import { createClient } from "../../../sdk/client.js";
-import { SlctError } from "../../../sdk/values/errors.js";
-import { isRecord } from "../../../sdk/values/options.js";
-import { attach, type Use } from "../../embedded/attachment.js";
-import { defaultDir } from "../../embedded/folder.js";
-import { reviewHolds } from "../../embedded/restored.js";
-import { settingsOf } from "../../embedded/settings.js";
-import { exitCodeOf } from "../errors.js";
+import { createClient } from "../../../sdk/client.ts";
+import { SlctError } from "../../../sdk/values/errors.ts";
+import { isRecord } from "../../../sdk/values/options.ts";
+import { attach, type Use } from "../../embedded/attachment.ts";
+import { defaultDir } from "../../embedded/folder.ts";
+import { reviewHolds } from "../../embedded/restored.ts";
+import { settingsOf } from "../../embedded/settings.ts";
+import { exitCodeOf } from "../errors.ts";
 
 const print = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`);
 

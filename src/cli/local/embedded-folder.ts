@@ -3,8 +3,8 @@
  */
 import { existsSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { defaultDir, fileNames, isEmbedded, problemOf } from "../../embedded/folder.js";
-import { UsageError } from "../errors.js";
+import { defaultDir, fileNames, isEmbedded, problemOf } from "../../embedded/folder.ts";
+import { UsageError } from "../errors.ts";
 
 const usualNames = [defaultDir, ".slct"];
 

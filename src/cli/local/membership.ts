@@ -1,10 +1,10 @@
 /**
  * Adds a node to a running local cluster, or removes one, both in `cluster.json` and in the cluster itself.
  */
-import { addMember, dropMember, type ClusterFile, type ClusterMember } from "./cluster-file.js";
-import { poll, tokenHeader } from "./cluster-status.js";
-import { loopback } from "./free-ports.js";
-import { apiOf } from "./node-process.js";
+import { addMember, dropMember, type ClusterFile, type ClusterMember } from "./cluster-file.ts";
+import { poll, tokenHeader } from "./cluster-status.ts";
+import { loopback } from "./free-ports.ts";
+import { apiOf } from "./node-process.ts";
 
 const requestMs = 15_000;
 const withinMs = 30_000;

@@ -4,13 +4,13 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { urlHost } from "../../../api/wire/addresses.js";
-import { ownValuesName } from "../../../cluster/disk/directory.js";
-import { fallbackVariable, localValuesOf } from "../../node/stores.js";
-import type { ClusterFile, ClusterMember } from "./cluster-file.js";
-import { loopback } from "./free-ports.js";
-import { builtFile } from "./project.js";
-import type { Address } from "../../../raft/types.js";
+import { urlHost } from "../../../api/wire/addresses.ts";
+import { ownValuesName } from "../../../cluster/disk/directory.ts";
+import { fallbackVariable, localValuesOf } from "../../node/stores.ts";
+import type { ClusterFile, ClusterMember } from "./cluster-file.ts";
+import { loopback } from "./free-ports.ts";
+import { builtFile } from "./project.ts";
+import type { Address } from "../../../raft/types.ts";
 
 export interface NodeProcess {
   readonly id: string;

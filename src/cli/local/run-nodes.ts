@@ -1,11 +1,11 @@
 /**
  * Runs the nodes of a local cluster until the user stops them. It does not restart a node that dies.
  */
-import type { ClusterFile } from "./cluster-file.js";
-import { isReady, poll } from "./cluster-status.js";
-import { isFree } from "./free-ports.js";
-import { logTail, startNode, type NodeProcess } from "./node-process.js";
-import { onOrphaned } from "./parent.js";
+import type { ClusterFile } from "./cluster-file.ts";
+import { isReady, poll } from "./cluster-status.ts";
+import { isFree } from "./free-ports.ts";
+import { logTail, startNode, type NodeProcess } from "./node-process.ts";
+import { onOrphaned } from "./parent.ts";
 
 interface Run {
   readonly dir: string;

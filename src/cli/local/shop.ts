@@ -2,10 +2,10 @@
  * The shop of `slct dev --demo`: its workflows, and one run for each kind of trouble that the console can explain.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { ruleId } from "../../../protocol/frozen/limits.js";
-import type { Client } from "../../../sdk/client.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { activity, Failure, implement, otherwise, typed, worker, workflow, type Workflow } from "../../../sdk/sdk.js";
+import { ruleId } from "../../../protocol/frozen/limits.ts";
+import type { Client } from "../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { activity, Failure, implement, otherwise, typed, worker, workflow, type Workflow } from "../../../sdk/sdk.ts";
 
 type Card = "good" | "slow bank" | "bank down" | "declined";
 type Order = { customer: string; total: number; card: Card };

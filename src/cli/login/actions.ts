@@ -2,19 +2,19 @@
  * What `slct login` and `slct logout` do.
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { IssuerAway } from "../../../login/issuer.js";
-import { revoke, SignInNeeded } from "../../../login/login.js";
-import type { SignInOut } from "../../../protocol/http/sign-in.js";
-import { createClient, isSlctError } from "../../../sdk/client.js";
-import { Transport } from "../../../sdk/client/http/transport.js";
-import { exits, noteOf, Stopped, UsageError } from "../errors.js";
-import { invocationOf } from "../invocation.js";
-import { openBrowser } from "../local/browser.js";
-import { endpointsOf, folderOf, placeOf } from "../settings.js";
-import { contactMs, outputOf } from "../shell.js";
-import { visible } from "../output/text.js";
-import { signInByDevice } from "./device-flow.js";
-import { Logins } from "./store.js";
+import { IssuerAway } from "../../../login/issuer.ts";
+import { revoke, SignInNeeded } from "../../../login/login.ts";
+import type { SignInOut } from "../../../protocol/http/sign-in.ts";
+import { createClient, isSlctError } from "../../../sdk/client.ts";
+import { Transport } from "../../../sdk/client/http/transport.ts";
+import { exits, noteOf, Stopped, UsageError } from "../errors.ts";
+import { invocationOf } from "../invocation.ts";
+import { openBrowser } from "../local/browser.ts";
+import { endpointsOf, folderOf, placeOf } from "../settings.ts";
+import { contactMs, outputOf } from "../shell.ts";
+import { visible } from "../output/text.ts";
+import { signInByDevice } from "./device-flow.ts";
+import { Logins } from "./store.ts";
 
 export async function logIn(command: CommandUnknownOpts): Promise<void> {
   const { env, fetch, stop } = invocationOf(command);

@@ -3,9 +3,9 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import * as oauth from "oauth4webapi";
-import { discover, isProtected, IssuerAway, requestOptions } from "../../../login/issuer.js";
-import { clientOf, failureOf, loginOf, scopeAt, SignInNeeded } from "../../../login/login.js";
-import type { Login, Registration } from "../../../login/login.js";
+import { discover, isProtected, IssuerAway, requestOptions } from "../../../login/issuer.ts";
+import { clientOf, failureOf, loginOf, scopeAt, SignInNeeded } from "../../../login/login.ts";
+import type { Login, Registration } from "../../../login/login.ts";
 
 export interface DeviceFlow extends Registration {
   readonly scope: string | undefined;

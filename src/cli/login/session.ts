@@ -1,9 +1,9 @@
 /**
  * Uses a stored sign-in for the requests of a command.
  */
-import { SignedIn, type Fetch } from "../../../login/signed-fetch.js";
-import type { SignInOut } from "../../../protocol/http/sign-in.js";
-import type { Logins, SavedLogin } from "./store.js";
+import { SignedIn, type Fetch } from "../../../login/signed-fetch.ts";
+import type { SignInOut } from "../../../protocol/http/sign-in.ts";
+import type { Logins, SavedLogin } from "./store.ts";
 
 export interface Session {
   readonly fetch: Fetch;

@@ -4,11 +4,11 @@
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { replaceFile } from "../../../cluster/disk/directory.js";
-import type { Login } from "../../../login/login.js";
-import type { Invocation } from "../invocation.js";
-import { UsageError } from "../errors.js";
-import { configDirOf } from "../settings.js";
+import { replaceFile } from "../../../cluster/disk/directory.ts";
+import type { Login } from "../../../login/login.ts";
+import type { Invocation } from "../invocation.ts";
+import { UsageError } from "../errors.ts";
+import { configDirOf } from "../settings.ts";
 
 export interface SavedLogin extends Login {
   /** The token goes only to these addresses, and only while they belong to this cluster. */

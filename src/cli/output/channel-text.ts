@@ -1,15 +1,15 @@
 /**
  * The text of `slct chan show`: the values of a channel, and its senders and receivers in the order of service.
  */
-import type { ValuesOut, WaitersOut } from "../../../protocol/http/inspection.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { readableJson } from "../../../runs/views/value-text.js";
-import type { ChannelOut } from "../../../sdk/client.js";
-import { since } from "./describe.js";
-import type { Columns } from "./output.js";
-import type { Shell } from "../shell.js";
-import { cut } from "./text.js";
-import { partyText } from "../why/text.js";
+import type { ValuesOut, WaitersOut } from "../../../protocol/http/inspection.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { readableJson } from "../../../runs/views/value-text.ts";
+import type { ChannelOut } from "../../../sdk/client.ts";
+import { since } from "./describe.ts";
+import type { Columns } from "./output.ts";
+import type { Shell } from "../shell.ts";
+import { cut } from "./text.ts";
+import { partyText } from "../why/text.ts";
 
 type Waiter = WaitersOut["Waiters"][number];
 type Value = ValuesOut["Values"][number];

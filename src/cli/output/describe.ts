@@ -1,12 +1,12 @@
 /**
  * States for people: what they wait for as Go would write it, what they got, and what went wrong.
  */
-import { caseOps } from "../../../protocol/http/case-ops.js";
-import type { CaseOut, ResultOut, StateOut } from "../../../sdk/client.js";
-import { viewOf } from "../../../runs/views/summary.js";
-import { fetchHints, valueText } from "./json.js";
-import type { Suggest } from "./suggestions.js";
-import { ageText, visible } from "./text.js";
+import { caseOps } from "../../../protocol/http/case-ops.ts";
+import type { CaseOut, ResultOut, StateOut } from "../../../sdk/client.ts";
+import { viewOf } from "../../../runs/views/summary.ts";
+import { fetchHints, valueText } from "./json.ts";
+import type { Suggest } from "./suggestions.ts";
+import { ageText, visible } from "./text.ts";
 
 const lengthMax = 80;
 

@@ -2,17 +2,17 @@
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
-import { compactJson } from "../../../api/wire/json/reader.js";
-import { isBigInt, plainView } from "../../../protocol/forms.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { readableJson, referencesIn, referenceText } from "../../../runs/views/value-text.js";
-import { isUint8Array, toBase64 } from "../../../sdk/values/stored/bytes.js";
-import { hideSecrets } from "../../../sdk/values/errors.js";
-import { storeResult, unparsed } from "../../../sdk/values/stored/json.js";
-import { UsageError } from "../errors.js";
-import type { Suggest } from "./suggestions.js";
-import { cut, visible } from "./text.js";
+import { compactJson } from "../../../api/wire/json/reader.ts";
+import { isBigInt, plainView } from "../../../protocol/forms.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { readableJson, referencesIn, referenceText } from "../../../runs/views/value-text.ts";
+import { isUint8Array, toBase64 } from "../../../sdk/values/stored/bytes.ts";
+import { hideSecrets } from "../../../sdk/values/errors.ts";
+import { storeResult, unparsed } from "../../../sdk/values/stored/json.ts";
+import { UsageError } from "../errors.ts";
+import type { Suggest } from "./suggestions.ts";
+import { cut, visible } from "./text.ts";
 
 /** The lossless parser needs some 30 bytes of memory for each character of a string. */
 const losslessLengthMax = 1024 * 1024;

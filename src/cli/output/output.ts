@@ -2,9 +2,9 @@
  * Prints results: tables for people, JSON lines or names for programs.
  */
 import { styleText } from "node:util";
-import type { Invocation, OutputStream } from "../invocation.js";
-import { writeJson } from "./json.js";
-import { aligned, visible } from "./text.js";
+import type { Invocation, OutputStream } from "../invocation.ts";
+import { writeJson } from "./json.ts";
+import { aligned, visible } from "./text.ts";
 
 export const formats = ["table", "json", "name"] as const;
 export type Format = (typeof formats)[number];

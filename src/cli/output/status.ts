@@ -1,13 +1,13 @@
 /**
  * The response of `GET /cluster` for people: a table of the members, and what is wrong.
  */
-import { holdLines } from "../commands/holds.js";
-import type { ClusterOut, NodeOut } from "../../../protocol/http/responses.js";
-import { backupText } from "../../../protocol/backup.js";
-import { hasOtherData, problemsOf } from "../../../protocol/health.js";
-import { writeJson } from "./json.js";
-import type { Columns, Output } from "./output.js";
-import { sizeText, visible } from "./text.js";
+import { holdLines } from "../commands/holds.ts";
+import type { ClusterOut, NodeOut } from "../../../protocol/http/responses.ts";
+import { backupText } from "../../../protocol/backup.ts";
+import { hasOtherData, problemsOf } from "../../../protocol/health.ts";
+import { writeJson } from "./json.ts";
+import type { Columns, Output } from "./output.ts";
+import { sizeText, visible } from "./text.ts";
 
 const columns: Columns<NodeOut> = {
   ID: ({ ID }) => ID,

@@ -2,9 +2,9 @@
  * Writes the commands that slct suggests, so that a shell runs them as they stand, and against the same cluster.
  */
 import type { OptionValues } from "@commander-js/extra-typings";
-import { parseKey } from "../../../protocol/large-values.js";
-import { flagOf } from "../../node/config/options.js";
-import { visible } from "./text.js";
+import { parseKey } from "../../../protocol/large-values.ts";
+import { flagOf } from "../../node/config/options.ts";
+import { visible } from "./text.ts";
 
 /** @param command its words and options. @param names its arguments, which may be any text */
 export type Suggest = (command: string, ...names: readonly string[]) => string;

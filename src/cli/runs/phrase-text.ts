@@ -1,8 +1,8 @@
 /**
  * Writes a phrase of an explanation, with its times as they are at one moment.
  */
-import type { Phrase, Time } from "../../../runs/views/phrase.js";
-import { ageText, spanText } from "../output/text.js";
+import type { Phrase, Time } from "../../../runs/views/phrase.ts";
+import { ageText, spanText } from "../output/text.ts";
 
 export function phraseText(phrase: Phrase, nowMs: number): string {
   return phrase.map((part) => (typeof part === "string" ? part : lengthText(part, nowMs))).join("");

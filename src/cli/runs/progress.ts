@@ -4,11 +4,11 @@
  * A process that is killed can print nothing, so the flags are printed before they are needed. Older flags are safe
  * too, because the request ID keeps a page from taking effect twice.
  */
-import type { RunsChangedOut } from "../../../protocol/http/runs.js";
-import { isSlctError } from "../../../sdk/values/errors.js";
-import { noteOf, Unfinished } from "../errors.js";
-import type { Output } from "../output/output.js";
-import { option } from "../output/suggestions.js";
+import type { RunsChangedOut } from "../../../protocol/http/runs.ts";
+import { isSlctError } from "../../../sdk/values/errors.ts";
+import { noteOf, Unfinished } from "../errors.ts";
+import type { Output } from "../output/output.ts";
+import { option } from "../output/suggestions.ts";
 
 const lineEveryMs = 2000;
 

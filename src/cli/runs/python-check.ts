@@ -4,9 +4,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { targetOf } from "../../../sdk/client/http/target.js";
-import type { CheckOptions, CheckReport } from "../../../sdk/sdk.js";
-import { UsageError } from "../errors.js";
+import { targetOf } from "../../../sdk/client/http/target.ts";
+import type { CheckOptions, CheckReport } from "../../../sdk/sdk.ts";
+import { UsageError } from "../errors.ts";
 
 export interface PythonCheck extends Pick<CheckOptions, "client" | "types" | "ignore" | "samples" | "signal"> {
   readonly python?: string;

@@ -1,18 +1,18 @@
 /**
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
-import { senderText } from "../../../runs/views/senders.js";
-import { tokensText } from "../../../runs/views/timeline-tokens.js";
-import { itemsText } from "../../../runs/format/maps.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { inboxPrefix, isInboxOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.js";
-import { kindText, repairText } from "../../../runs/format/repairs/repair.js";
-import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/http/runs.js";
-import { titleOf, traceLines } from "../../../runs/format/values/trace.js";
-import { readableJson } from "../../../runs/views/value-text.js";
-import { valueText } from "../output/json.js";
-import { ageText, cut, spanText, timeText, visible } from "../output/text.js";
-import { isOpen } from "./tree.js";
+import { senderText } from "../../../runs/views/senders.ts";
+import { tokensText } from "../../../runs/views/timeline-tokens.ts";
+import { itemsText } from "../../../runs/format/maps.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { inboxPrefix, isInboxOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.ts";
+import { kindText, repairText } from "../../../runs/format/repairs/repair.ts";
+import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/http/runs.ts";
+import { titleOf, traceLines } from "../../../runs/format/values/trace.ts";
+import { readableJson } from "../../../runs/views/value-text.ts";
+import { valueText } from "../output/json.ts";
+import { ageText, cut, spanText, timeText, visible } from "../output/text.ts";
+import { isOpen } from "./tree.ts";
 
 export interface RecordText {
   readonly cells: readonly [op: string, kind: string, name: string, status: string, time: string];

@@ -1,12 +1,12 @@
 /**
  * What a repair does or would do: what runs again, and with which idempotency keys.
  */
-import { resetSentence, settledSentence } from "../../../runs/views/change-text.js";
-import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../../runs/views/repair-text.js";
-import { setAsideSentence, unlistedSentence } from "../../../runs/views/repair-text.js";
-import { hasUnlisted } from "../../../runs/views/totals.js";
-import type { RetryOut, RunsChangedOut, SetAsideOut, TotalOut } from "../../../protocol/http/runs.js";
-import { aligned, visible } from "../output/text.js";
+import { resetSentence, settledSentence } from "../../../runs/views/change-text.ts";
+import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../../runs/views/repair-text.ts";
+import { setAsideSentence, unlistedSentence } from "../../../runs/views/repair-text.ts";
+import { hasUnlisted } from "../../../runs/views/totals.ts";
+import type { RetryOut, RunsChangedOut, SetAsideOut, TotalOut } from "../../../protocol/http/runs.ts";
+import { aligned, visible } from "../output/text.ts";
 
 type Line = string | false;
 

@@ -1,19 +1,19 @@
 /**
  * The output of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not continue.
  */
-import { problemPhrase } from "../../../runs/views/explanation.js";
-import { countText } from "../../../runs/views/phrase.js";
-import type { ErrorOut, RunOut } from "../../../protocol/http/runs.js";
-import { childOf, timeSpent, withAwaited, type Span } from "../../../runs/views/time-spent.js";
-import { tokensOf, tokensText } from "../../../runs/views/timeline-tokens.js";
-import { traceLinesIn } from "../../../runs/format/values/trace.js";
-import { fetchHints, valueText } from "../output/json.js";
-import type { Suggest } from "../output/suggestions.js";
-import { ageText, cut, spanText, timeText, visible, wrapped } from "../output/text.js";
-import { phraseText } from "./phrase-text.js";
-import { errorText, frameLines } from "./record-text.js";
-import { timelineLines, type Layout } from "./timeline-text.js";
-import { endOf, type Tree } from "./tree.js";
+import { problemPhrase } from "../../../runs/views/explanation.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import type { ErrorOut, RunOut } from "../../../protocol/http/runs.ts";
+import { childOf, timeSpent, withAwaited, type Span } from "../../../runs/views/time-spent.ts";
+import { tokensOf, tokensText } from "../../../runs/views/timeline-tokens.ts";
+import { traceLinesIn } from "../../../runs/format/values/trace.ts";
+import { fetchHints, valueText } from "../output/json.ts";
+import type { Suggest } from "../output/suggestions.ts";
+import { ageText, cut, spanText, timeText, visible, wrapped } from "../output/text.ts";
+import { phraseText } from "./phrase-text.ts";
+import { errorText, frameLines } from "./record-text.ts";
+import { timelineLines, type Layout } from "./timeline-text.ts";
+import { endOf, type Tree } from "./tree.ts";
 
 /** A title, and its text if it has one. Prose is wrapped, and data is cut. */
 type Field = readonly [title: string, text: string | false | undefined, form?: "prose"];

@@ -1,11 +1,11 @@
 /**
  * Prints the values of a stream. Strings follow each other as text, and any other value has a line of JSON.
  */
-import type { Json } from "../../../protocol/http/responses.js";
-import { plainOf } from "../output/json.js";
-import { supersedes, type Published } from "../../../sdk/client.js";
-import { noteOf } from "../errors.js";
-import type { Output } from "../output/output.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { plainOf } from "../output/json.ts";
+import { supersedes, type Published } from "../../../sdk/client.ts";
+import { noteOf } from "../errors.ts";
+import type { Output } from "../output/output.ts";
 
 interface Printed {
   readonly first: Published<Json>;

@@ -2,10 +2,10 @@
  * Lays out a timeline as a table of a given width, with the children of a run below their records.
  */
 import stringWidth from "string-width";
-import { childOf, queuedMs } from "../../../runs/views/time-spent.js";
-import { aligned, cut, visible, wrapped } from "../output/text.js";
-import { recordText, type RecordText } from "./record-text.js";
-import { endOf, type Timeline, type Tree } from "./tree.js";
+import { childOf, queuedMs } from "../../../runs/views/time-spent.ts";
+import { aligned, cut, visible, wrapped } from "../output/text.ts";
+import { recordText, type RecordText } from "./record-text.ts";
+import { endOf, type Timeline, type Tree } from "./tree.ts";
 
 export interface Layout {
   readonly nowMs: number;

@@ -1,11 +1,11 @@
 /**
  * Reads the end of a run's timeline, and the timelines of its children, as far as fixed limits allow.
  */
-import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/http/runs.js";
-import { childOf } from "../../../runs/views/time-spent.js";
-import { isSlctError, type Client } from "../../../sdk/client.js";
-import { pages, type Page } from "../../../sdk/client/http/request.js";
-import { pageMax } from "../../../protocol/http/paths.js";
+import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/http/runs.ts";
+import { childOf } from "../../../runs/views/time-spent.ts";
+import { isSlctError, type Client } from "../../../sdk/client.ts";
+import { pages, type Page } from "../../../sdk/client/http/request.ts";
+import { pageMax } from "../../../protocol/http/paths.ts";
 
 export interface Timeline extends Pick<TimelineOut, "ID" | "Records" | "Totals" | "Missing"> {
   /** This is false if the run has earlier records than these. */

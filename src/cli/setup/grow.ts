@@ -3,17 +3,17 @@
  */
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { replaceFile } from "../../../cluster/disk/directory.js";
-import { readIdentity } from "../../../cluster/disk/identity.js";
-import { lockDirectory } from "../../../cluster/disk/lock.js";
-import { StorageError } from "../../../cluster/disk/storage-error.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { openConnection } from "../../embedded/connection.js";
-import { readEndpoint } from "../../embedded/endpoint-file.js";
-import { fileNames } from "../../embedded/folder.js";
-import { checkedFolder } from "../local/embedded-folder.js";
-import { UsageError } from "../errors.js";
-import { init, type Options } from "./init.js";
+import { replaceFile } from "../../../cluster/disk/directory.ts";
+import { readIdentity } from "../../../cluster/disk/identity.ts";
+import { lockDirectory } from "../../../cluster/disk/lock.ts";
+import { StorageError } from "../../../cluster/disk/storage-error.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { openConnection } from "../../embedded/connection.ts";
+import { readEndpoint } from "../../embedded/endpoint-file.ts";
+import { fileNames } from "../../embedded/folder.ts";
+import { checkedFolder } from "../local/embedded-folder.ts";
+import { UsageError } from "../errors.ts";
+import { init, type Options } from "./init.ts";
 
 /** How long it waits for a node that is starting or stopping. */
 const nodeMsMax = 30_000;

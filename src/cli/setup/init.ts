@@ -5,13 +5,13 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
-import type { Address } from "../../../raft/types.js";
-import { parseConfig } from "../../node/config/config.js";
-import { parseSettings, type Settings } from "../../node/config/settings-file.js";
-import { machineOf } from "../input/arguments.js";
-import { UsageError } from "../errors.js";
-import { readText } from "../input/input.js";
-import { newToken } from "./token.js";
+import type { Address } from "../../../raft/types.ts";
+import { parseConfig } from "../../node/config/config.ts";
+import { parseSettings, type Settings } from "../../node/config/settings-file.ts";
+import { machineOf } from "../input/arguments.ts";
+import { UsageError } from "../errors.ts";
+import { readText } from "../input/input.ts";
+import { newToken } from "./token.ts";
 
 type Variables = Record<string, string | undefined>;
 export interface Options {

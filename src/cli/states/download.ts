@@ -2,11 +2,11 @@
  * Reads a large value from the nodes as a stream, and checks its hash.
  */
 import { createHash } from "node:crypto";
-import type { Upload } from "../../../cluster/object-store/store.js";
-import { parseKey } from "../../../protocol/large-values.js";
-import { isSlctError, SlctError, type CallOptions } from "../../../sdk/client.js";
-import type { Transport } from "../../../sdk/client/http/transport.js";
-import { exits, Stopped, UsageError } from "../errors.js";
+import type { Upload } from "../../../cluster/object-store/store.ts";
+import { parseKey } from "../../../protocol/large-values.ts";
+import { isSlctError, SlctError, type CallOptions } from "../../../sdk/client.ts";
+import type { Transport } from "../../../sdk/client/http/transport.ts";
+import { exits, Stopped, UsageError } from "../errors.ts";
 
 /** The object is not what was uploaded. */
 export class DamagedValue extends Stopped {

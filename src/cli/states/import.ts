@@ -1,12 +1,12 @@
 /**
  * `slct state import`: creates a state for each line of the input, in batches. It skips states that exist, so it can be repeated.
  */
-import { isSlctError } from "../../../sdk/client.js";
-import { statePath } from "../../../protocol/http/paths.js";
-import { Unfinished, UsageError } from "../errors.js";
-import { inputLines } from "../input/input.js";
-import { valueOf, writeJson } from "../output/json.js";
-import type { Shell } from "../shell.js";
+import { isSlctError } from "../../../sdk/client.ts";
+import { statePath } from "../../../protocol/http/paths.ts";
+import { Unfinished, UsageError } from "../errors.ts";
+import { inputLines } from "../input/input.ts";
+import { valueOf, writeJson } from "../output/json.ts";
+import type { Shell } from "../shell.ts";
 
 const batchLinesMax = 500;
 const batchLengthMax = 256 * 1024;

@@ -3,10 +3,10 @@
  *
  * test/e2e/cli/advice.test.ts and verbs.test.ts execute these commands.
  */
-import { repairPrefaces, type Action, type RepairAdvice } from "../../../runs/views/advice.js";
-import { splitId } from "../../../protocol/frozen/names.js";
-import type { LimitWaitOut } from "../../../protocol/http/runs.js";
-import { option, type Suggest } from "../output/suggestions.js";
+import { repairPrefaces, type Action, type RepairAdvice } from "../../../runs/views/advice.ts";
+import { splitId } from "../../../protocol/frozen/names.ts";
+import type { LimitWaitOut } from "../../../protocol/http/runs.ts";
+import { option, type Suggest } from "../output/suggestions.ts";
 
 export function actionText(action: Action, suggest: Suggest): string {
   const command = commandOf(action, suggest);

@@ -3,14 +3,14 @@
  *
  * Only the first is needed. The rest is left out if the token or a codec hides it.
  */
-import { approvalInbox, askedCall } from "../../../sdk/ai/agent/names.js";
-import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
-import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
-import type { RunOut } from "../../../protocol/http/runs.js";
-import type { Surroundings } from "../../../runs/views/situation.js";
-import { inboxNamesIn } from "../../../runs/views/waiting.js";
-import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
-import { readSurroundings } from "../../../sdk/client/runs/blockers.js";
+import { approvalInbox, askedCall } from "../../../sdk/ai/agent/names.ts";
+import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.ts";
+import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.ts";
+import type { RunOut } from "../../../protocol/http/runs.ts";
+import type { Surroundings } from "../../../runs/views/situation.ts";
+import { inboxNamesIn } from "../../../runs/views/waiting.ts";
+import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.ts";
+import { readSurroundings } from "../../../sdk/client/runs/blockers.ts";
 
 export interface Facts extends Surroundings {
   readonly why: WhyOut;

@@ -1,19 +1,19 @@
 /**
  * The text of `slct run why`: the explanation, with a list of the waits and of the wait-for graph.
  */
-import { explain } from "../../../runs/views/explanation.js";
-import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.js";
-import { resultOwner } from "../../../protocol/frozen/names.js";
-import { inboxChannel, inboxName, isInboxOf, requestNameIn } from "../../../protocol/names.js";
-import { countText } from "../../../runs/views/phrase.js";
-import { isOfLimit } from "../../../protocol/frozen/limits.js";
-import { awaitedText, isUnserved } from "../../../runs/views/waiting.js";
-import { since } from "../output/describe.js";
-import { phraseText } from "../runs/phrase-text.js";
-import { suggester } from "../output/suggestions.js";
-import { ageText, timeText, visible } from "../output/text.js";
-import { actionText, repairAdviceText } from "./advice.js";
-import type { Facts } from "./facts.js";
+import { explain } from "../../../runs/views/explanation.ts";
+import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/http/inspection.ts";
+import { resultOwner } from "../../../protocol/frozen/names.ts";
+import { inboxChannel, inboxName, isInboxOf, requestNameIn } from "../../../protocol/names.ts";
+import { countText } from "../../../runs/views/phrase.ts";
+import { isOfLimit } from "../../../protocol/frozen/limits.ts";
+import { awaitedText, isUnserved } from "../../../runs/views/waiting.ts";
+import { since } from "../output/describe.ts";
+import { phraseText } from "../runs/phrase-text.ts";
+import { suggester } from "../output/suggestions.ts";
+import { ageText, timeText, visible } from "../output/text.ts";
+import { actionText, repairAdviceText } from "./advice.ts";
+import type { Facts } from "./facts.ts";
 
 export const partyText = ({ Kind, ID }: PartyOut): string =>
   ID ?? (Kind === "request" ? "a plain request" : "(hidden)");

@@ -3,28 +3,28 @@
  *
  * The limits are those of the stored definitions, as for a worker that polls `/queue`.
  */
-import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { hasForm } from "../../../protocol/large-values.js";
-import { prefixOf } from "../../../protocol/names.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { taskOp, type TaskInput } from "../../../runs/format/run.js";
-import { definedFor, hiddenFields, offersIn, type Queue as KnownQueue } from "../../../runs/rules/task-needs.js";
-import { limitsOf } from "../../../runs/rules/task.js";
-import type { Client } from "../../../sdk/client.js";
-import { accessOf, storesOf, type Access } from "../../../sdk/client/runs/access.js";
-import { definitionsOfType } from "../../../sdk/client/runs/limits.js";
-import type { Run } from "../../../sdk/interpreter/for-code.js";
-import { activity, implement, queuesOf } from "../../../sdk/library/activity.js";
-import { isSlctError, SlctError } from "../../../sdk/values/errors.js";
-import type { StepContext } from "../../../sdk/workflow/context.js";
-import type { AnyDefinition, HostedQueue } from "../../../sdk/workflow/definition.js";
-import type { OwnContext, RemoteCode } from "../../../sdk/workflow/replay/instance.js";
-import type { Surroundings } from "./execution/execution.js";
-import type { Link } from "./session/link.js";
-import type { DeclaredActivity } from "./protocol/messages.js";
-import { wrong } from "./protocol/schemas.js";
-import { fromWire, toWire } from "./protocol/values.js";
-import { weightOf } from "./session/weight.js";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
+import { hasForm } from "../../../protocol/large-values.ts";
+import { prefixOf } from "../../../protocol/names.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { taskOp, type TaskInput } from "../../../runs/format/run.ts";
+import { definedFor, hiddenFields, offersIn, type Queue as KnownQueue } from "../../../runs/rules/task-needs.ts";
+import { limitsOf } from "../../../runs/rules/task.ts";
+import type { Client } from "../../../sdk/client.ts";
+import { accessOf, storesOf, type Access } from "../../../sdk/client/runs/access.ts";
+import { definitionsOfType } from "../../../sdk/client/runs/limits.ts";
+import type { Run } from "../../../sdk/interpreter/for-code.ts";
+import { activity, implement, queuesOf } from "../../../sdk/library/activity.ts";
+import { isSlctError, SlctError } from "../../../sdk/values/errors.ts";
+import type { StepContext } from "../../../sdk/workflow/context.ts";
+import type { AnyDefinition, HostedQueue } from "../../../sdk/workflow/definition.ts";
+import type { OwnContext, RemoteCode } from "../../../sdk/workflow/replay/instance.ts";
+import type { Surroundings } from "./execution/execution.ts";
+import type { Link } from "./session/link.ts";
+import type { DeclaredActivity } from "./protocol/messages.ts";
+import { wrong } from "./protocol/schemas.ts";
+import { fromWire, toWire } from "./protocol/values.ts";
+import { weightOf } from "./session/weight.ts";
 
 /** How often a task whose input is being read is checked for a cancellation. */
 const lookMs = 1000;

@@ -1,22 +1,22 @@
 /**
  * What a worker has declared, as definitions of the TypeScript SDK.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { Json } from "../../../protocol/http/responses.js";
-import { scheduler } from "../../../sdk/library/schedules/scheduler.js";
-import { batch, debounce } from "../../../sdk/library/windows.js";
-import { hostReadBytesMax } from "../../../sdk/values/codecs/coding.js";
-import { SlctError } from "../../../sdk/values/errors.js";
-import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
-import type { OwnContext } from "../../../sdk/workflow/replay/instance.js";
-import { workflow } from "../../../sdk/workflow/workflow.js";
-import { queuesFor } from "./activities.js";
-import { Execution, type Surroundings } from "./execution/execution.js";
-import { targetOf, type HostedWorkflow } from "./execution/starts.js";
-import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./protocol/messages.js";
-import { wrong } from "./protocol/schemas.js";
-import type { Link } from "./session/link.js";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { scheduler } from "../../../sdk/library/schedules/scheduler.ts";
+import { batch, debounce } from "../../../sdk/library/windows.ts";
+import { hostReadBytesMax } from "../../../sdk/values/codecs/coding.ts";
+import { SlctError } from "../../../sdk/values/errors.ts";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.ts";
+import type { Defaults, Keyed } from "../../../sdk/workflow/limits.ts";
+import type { OwnContext } from "../../../sdk/workflow/replay/instance.ts";
+import { workflow } from "../../../sdk/workflow/workflow.ts";
+import { queuesFor } from "./activities.ts";
+import { Execution, type Surroundings } from "./execution/execution.ts";
+import { targetOf, type HostedWorkflow } from "./execution/starts.ts";
+import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./protocol/messages.ts";
+import { wrong } from "./protocol/schemas.ts";
+import type { Link } from "./session/link.ts";
 
 /** @throws SlctError, RangeError or TypeError for a wrong declaration */
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyDefinition[] {

@@ -3,13 +3,13 @@
  *
  * It has the sessions, and divides its memory among them. src/host/ serves it over HTTP.
  */
-import { randomHex } from "../../../sdk/client/http/request.js";
-import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
-import type { Caller, Connect } from "./session/connect.js";
-import type { Outlet } from "./session/link.js";
-import { readHello, readMessages } from "./protocol/reading.js";
-import { endOf, Session, type End } from "./session/session.js";
-import { weightOf } from "./session/weight.js";
+import { randomHex } from "../../../sdk/client/http/request.ts";
+import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.ts";
+import type { Caller, Connect } from "./session/connect.ts";
+import type { Outlet } from "./session/link.ts";
+import { readHello, readMessages } from "./protocol/reading.ts";
+import { endOf, Session, type End } from "./session/session.ts";
+import { weightOf } from "./session/weight.ts";
 
 export type { Caller, End, Outlet };
 

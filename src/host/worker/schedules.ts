@@ -4,17 +4,17 @@
  * As with limits, the code of the highest version counts. A schedule belongs to the workflow that it starts. If its
  * worker does not serve that one, it belongs to all workflows of that worker together.
  */
-import { prefixOf, scheduleName } from "../../../protocol/names.js";
-import { isOlder } from "../../../protocol/serves.js";
-import type { CallOptions, Client } from "../../../sdk/client.js";
-import { declaredBy } from "../../../sdk/library/schedules/plan.js";
-import { messages, type Plan } from "../../../sdk/library/schedules/scheduler.js";
-import { schedules } from "../../../sdk/schedules.js";
-import { isSlctError } from "../../../sdk/values/errors.js";
-import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { Hello } from "./protocol/messages.js";
-import { targetOf } from "./execution/starts.js";
-import { fromWire } from "./protocol/values.js";
+import { prefixOf, scheduleName } from "../../../protocol/names.ts";
+import { isOlder } from "../../../protocol/serves.ts";
+import type { CallOptions, Client } from "../../../sdk/client.ts";
+import { declaredBy } from "../../../sdk/library/schedules/plan.ts";
+import { messages, type Plan } from "../../../sdk/library/schedules/scheduler.ts";
+import { schedules } from "../../../sdk/schedules.ts";
+import { isSlctError } from "../../../sdk/values/errors.ts";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.ts";
+import type { Hello } from "./protocol/messages.ts";
+import { targetOf } from "./execution/starts.ts";
+import { fromWire } from "./protocol/values.ts";
 
 type Versions = NonNullable<Plan["declared"]>;
 

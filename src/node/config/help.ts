@@ -2,10 +2,10 @@
  * The table of options, for `--help` and for docs/configuration.md.
  */
 import { join } from "node:path";
-import { settingKeys, settingRows } from "../../../protocol/http/config.js";
-import { notes } from "./notes.js";
-import type { Option } from "./option-kinds.js";
-import { flagOf, options, variableOf, type OptionName } from "./options.js";
+import { settingKeys, settingRows } from "../../../protocol/http/config.ts";
+import { notes } from "./notes.ts";
+import type { Option } from "./option-kinds.ts";
+import { flagOf, options, variableOf, type OptionName } from "./options.ts";
 
 const names = Object.keys(options) as OptionName[];
 

@@ -1,7 +1,7 @@
 /**
  * Rules of options that do not fit one cell of their table. docs/configuration.md prints them below that table.
  */
-import type { OptionName } from "./options.js";
+import type { OptionName } from "./options.ts";
 
 const list = (...items: readonly string[]) => items.map((item) => `- ${item}`).join("\n");
 

@@ -1,9 +1,9 @@
 /**
  * The kinds of option values. Each one parses a text, or throws an error that tells what would be right.
  */
-import { baseUrl, isPeerAddress, memberIdPattern } from "../../../api/wire/addresses.js";
-import { parseDuration } from "../../../protocol/duration.js";
-import type { Address } from "../../../raft/types.js";
+import { baseUrl, isPeerAddress, memberIdPattern } from "../../../api/wire/addresses.ts";
+import { parseDuration } from "../../../protocol/duration.ts";
+import type { Address } from "../../../raft/types.ts";
 
 /** One option. If `read` throws, the message of the error completes "must be …". */
 export interface Option<T> {

@@ -4,9 +4,9 @@
  * The parser, `--help` and docs/configuration.md use this table. `electionTimeoutMs` is the flag
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
-import { defaultLimits } from "../../../api/rules.js";
-import { settingRows, type SettingKey } from "../../../protocol/http/config.js";
-import { oldestVersion, newestVersion } from "../../../protocol/frozen/versions.js";
+import { defaultLimits } from "../../../api/rules.ts";
+import { settingRows, type SettingKey } from "../../../protocol/http/config.ts";
+import { oldestVersion, newestVersion } from "../../../protocol/frozen/versions.ts";
 import {
   address,
   bytes,
@@ -24,7 +24,7 @@ import {
   text,
   url,
   type Option,
-} from "./option-kinds.js";
+} from "./option-kinds.ts";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;

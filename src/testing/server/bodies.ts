@@ -3,9 +3,9 @@
  */
 import type { IncomingMessage } from "node:http";
 import { Ajv, type SchemaObject } from "ajv";
-import { defaultLimits } from "../../../api/rules.js";
-import { neededBytesOf } from "../../../api/sessions/backlog.js";
-import { SlctError } from "../../../protocol/errors.js";
+import { defaultLimits } from "../../../api/rules.ts";
+import { neededBytesOf } from "../../../api/sessions/backlog.ts";
+import { SlctError } from "../../../protocol/errors.ts";
 
 export interface Bodies {
   readonly clusters: { readonly Seed?: number; readonly LargeValues?: boolean };

@@ -3,17 +3,17 @@
  *
  * The workers of the plays are in this process. They all use the session of the program, which outlasts their deaths.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import { present } from "../../../protocol/frozen/present.js";
-import type { Connect } from "../../host/worker/session/connect.js";
-import type { Host } from "../../host/worker/host.js";
-import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
-import type { Instance, OwnContext } from "../../../sdk/workflow/replay/instance.js";
-import { explore } from "../explore.js";
-import { readPlan } from "../plan.js";
-import type { TestCluster } from "../test-cluster.js";
-import type { Bodies } from "./bodies.js";
-import type { Gateway } from "./gateway.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import type { Connect } from "../../host/worker/session/connect.ts";
+import type { Host } from "../../host/worker/host.ts";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.ts";
+import type { Instance, OwnContext } from "../../../sdk/workflow/replay/instance.ts";
+import { explore } from "../explore.ts";
+import { readPlan } from "../plan.ts";
+import type { TestCluster } from "../test-cluster.ts";
+import type { Bodies } from "./bodies.ts";
+import type { Gateway } from "./gateway.ts";
 
 type Verdict = Bodies["explore/next"];
 

@@ -5,11 +5,11 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import type { Request, Response as Outgoing } from "express";
-import { workerOf } from "../../../api/wire/query.js";
-import { SlctError } from "../../../protocol/errors.js";
-import type { TaskOut } from "../../../protocol/http/runs.js";
-import type { TestCluster } from "../test-cluster.js";
-import { Timekeeper } from "./timekeeper.js";
+import { workerOf } from "../../../api/wire/query.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { TaskOut } from "../../../protocol/http/runs.ts";
+import type { TestCluster } from "../test-cluster.ts";
+import { Timekeeper } from "./timekeeper.ts";
 
 /** These headers are not passed on, because they describe one connection, or the page guard has checked them. */
 const ownHeaders: ReadonlySet<string> = new Set(

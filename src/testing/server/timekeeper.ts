@@ -1,8 +1,8 @@
 /**
  * Moves the time of a test cluster for the requests of a test. Several may wait at once, so they take turns.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import type { TestCluster } from "../test-cluster.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { TestCluster } from "../test-cluster.ts";
 
 /** A wait without a limit gives up beyond these. A schedule alone would keep it going for ever. */
 const unlimited = { ms: 3650 * 86_400_000, timersMax: 1000 } as const;

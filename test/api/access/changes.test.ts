@@ -4,10 +4,10 @@
 import { once } from "node:events";
 import { request, type IncomingMessage } from "node:http";
 import { describe, expect, test, vi } from "vitest";
-import { GuardedNode } from "../../../api/access/guarded-node.js";
-import { hashOf } from "../../../api/access/tokens.js";
-import type { State } from "../../../select/types.js";
-import { TokenFixture } from "../token-fixture.js";
+import { GuardedNode } from "../../../api/access/guarded-node.ts";
+import { hashOf } from "../../../api/access/tokens.ts";
+import type { State } from "../../../select/types.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 const ready = { Selects: [{ ID: "go", Cases: [{ Op: "default" }] }] };
 const losses = [

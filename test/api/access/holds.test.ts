@@ -1,6 +1,6 @@
 /** A token holds what it may write, and sees the holds that concern it. */
 import { expect, test } from "vitest";
-import { TokenFixture } from "../token-fixture.js";
+import { TokenFixture } from "../token-fixture.ts";
 
 const api = new TokenFixture();
 

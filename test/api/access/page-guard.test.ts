@@ -3,7 +3,7 @@
  */
 import { request } from "node:http";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startLocalServer, type LocalServer } from "../local-server.js";
+import { startLocalServer, type LocalServer } from "../local-server.ts";
 
 let server: LocalServer;
 beforeAll(async () => {

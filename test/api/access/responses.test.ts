@@ -2,9 +2,9 @@
  * What a token gets back: no name, value or remembered response of others, and its own first response also at its limits.
  */
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import type { PutCommand } from "../../../select/command.js";
-import type { State } from "../../../select/types.js";
-import { TokenFixture } from "../token-fixture.js";
+import type { PutCommand } from "../../../select/command.ts";
+import type { State } from "../../../select/types.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 const api = new TokenFixture();
 const ask = api.ask.bind(api);

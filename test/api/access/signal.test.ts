@@ -2,12 +2,12 @@
  * The right `signal`, and the sender that a node writes into signals and requests.
  */
 import { beforeEach, expect, onTestFinished, test } from "vitest";
-import { parseRights, writeRights } from "../../../api/access/tokens.js";
-import { payout } from "../../../examples/collecting.js";
-import { senderText } from "../../../runs/views/senders.js";
-import { createClient, encrypted, typed, worker, workflow } from "../../../sdk/sdk.js";
-import type { ClientOptions } from "../../../sdk/client.js";
-import { TokenFixture } from "../token-fixture.js";
+import { parseRights, writeRights } from "../../../api/access/tokens.ts";
+import { payout } from "../../../examples/collecting.ts";
+import { senderText } from "../../../runs/views/senders.ts";
+import { createClient, encrypted, typed, worker, workflow } from "../../../sdk/sdk.ts";
+import type { ClientOptions } from "../../../sdk/client.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 const api = new TokenFixture();
 const ask = api.ask.bind(api);

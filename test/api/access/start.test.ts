@@ -2,9 +2,9 @@
  * The right `start`: in the tokens file, over HTTP, in the client and in the gateway.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { parseRights, writeRights } from "../../../api/access/tokens.js";
-import { createClient, encrypted, external, ingress, workflow, type StandardSchema } from "../../../sdk/sdk.js";
-import { TokenFixture } from "../token-fixture.js";
+import { parseRights, writeRights } from "../../../api/access/tokens.ts";
+import { createClient, encrypted, external, ingress, workflow, type StandardSchema } from "../../../sdk/sdk.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 const api = new TokenFixture();
 const ask = api.ask.bind(api);

@@ -2,7 +2,7 @@
  * Protocol §4 and §5: channels, plain requests, time.
  */
 import { describe, expect, test } from "vitest";
-import { chanPath, expectProblem, http, recv, select, send, statePath, unique } from "./client.js";
+import { chanPath, expectProblem, http, recv, select, send, statePath, unique } from "./client.ts";
 
 const make = (chan: string, Buffer: number) => http.call("PUT", chanPath(chan), { Buffer });
 const close = (chan: string, body?: object) => http.post(`${chanPath(chan)}/close`, body);

@@ -15,7 +15,7 @@ import type {
   SpawnedOut,
   StateOut,
   StatesOut,
-} from "../../../protocol/http/responses.js";
+} from "../../../protocol/http/responses.ts";
 
 /** The service under test. */
 export interface Target {

@@ -2,8 +2,8 @@
  * Protocol §2: commit, PATCH, and what both apply in the same entry.
  */
 import { describe, expect, test } from "vitest";
-import { chanPath, expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.js";
-import type { Body } from "./client.js";
+import { chanPath, expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.ts";
+import type { Body } from "./client.ts";
 
 /** Held, with "1" delivered and "2" unresolved on a channel. */
 async function heldWithWaiting(): Promise<{ id: string; chan: string; held: Body }> {

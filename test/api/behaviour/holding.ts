@@ -2,9 +2,9 @@
  * Protocol §3: poll, leases, callbacks' face, pause and resume, reading with a wait, listing, deleting.
  */
 import { describe, expect, test } from "vitest";
-import { pollQueries } from "../rows/bad-requests.js";
-import { expectProblem, http, parked, ready, recv, select, statePath, unique } from "./client.js";
-import type { Body } from "./client.js";
+import { pollQueries } from "../rows/bad-requests.ts";
+import { expectProblem, http, parked, ready, recv, select, statePath, unique } from "./client.ts";
+import type { Body } from "./client.ts";
 
 const uri = "http://127.0.0.1:9/";
 

@@ -2,8 +2,8 @@
  * `GET /leases`: what a worker holds.
  */
 import { describe, expect, test } from "vitest";
-import type { LeasesOut } from "../../../protocol/http/responses.js";
-import { expectProblem, http, ready, unique, type Body } from "./client.js";
+import type { LeasesOut } from "../../../protocol/http/responses.ts";
+import { expectProblem, http, ready, unique, type Body } from "./client.ts";
 
 const as = (worker: string) => ({ headers: { "slct-worker": Buffer.from(worker).toString("latin1") } });
 

@@ -2,7 +2,7 @@
  * Protocol §3: reading a state, with and without a wait, listing, deleting.
  */
 import { describe, expect, test } from "vitest";
-import { chanPath, expectProblem, http, parked, ready, recv, select, statePath, unique } from "./client.js";
+import { chanPath, expectProblem, http, parked, ready, recv, select, statePath, unique } from "./client.ts";
 
 describe("§3 GET", () => {
   test("404 when there is none", async () => {

@@ -2,9 +2,9 @@
  * Protocol §6, §7 and §8: freshness, the feed of changes, operations, limits.
  */
 import { describe, expect, test, vi } from "vitest";
-import { errorCodes } from "../../../protocol/errors.js";
-import { badBodies, stateIds } from "../rows/bad-requests.js";
-import { chanPath, expectProblem, http, parked, statePath, unique } from "./client.js";
+import { errorCodes } from "../../../protocol/errors.ts";
+import { badBodies, stateIds } from "../rows/bad-requests.ts";
+import { chanPath, expectProblem, http, parked, statePath, unique } from "./client.ts";
 
 const indexOf = (response: { headers: Headers }) => Number(response.headers.get("slct-index"));
 

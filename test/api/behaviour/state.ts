@@ -2,7 +2,7 @@
  * Protocol §1 and the first half of §2: the state, its selects and results, and how it comes to be.
  */
 import { describe, expect, test } from "vitest";
-import { expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.js";
+import { expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.ts";
 
 describe("§1 state", () => {
   test("a state without a result is waiting, with one pending, delivered running, committed without selects done", async () => {

@@ -1,11 +1,11 @@
 /**
  * Every behaviour suite: what runs on the engine alone and what runs on three nodes is the same.
  */
-import "./state.js";
-import "./commit.js";
-import "./same-entry.js";
-import "./holding.js";
-import "./leases.js";
-import "./looking.js";
-import "./channels.js";
-import "./reads.js";
+import "./state.ts";
+import "./commit.ts";
+import "./same-entry.ts";
+import "./holding.ts";
+import "./leases.ts";
+import "./looking.ts";
+import "./channels.ts";
+import "./reads.ts";

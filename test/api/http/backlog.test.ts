@@ -1,8 +1,8 @@
 /** `Backlog` of `/queues` is above zero exactly while a worker is needed. With a real node: integrations/services/keda.test.ts. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { schedules, scheduler } from "../../../sdk/schedules.js";
-import { activity, implement, workflow, type Implementation, type Runnable } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import { schedules, scheduler } from "../../../sdk/schedules.ts";
+import { activity, implement, workflow, type Implementation, type Runnable } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 let cluster: ReturnType<typeof createTestCluster>;
 beforeEach(() => void (cluster = createTestCluster({ namespace: "shop" })));

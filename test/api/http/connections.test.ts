@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { exchangeRaw, expectRefusal, type RawResponse } from "../raw-http.js";
-import { startLocalServer, type LocalServer } from "../local-server.js";
-import { host } from "../rows/service.js";
+import { exchangeRaw, expectRefusal, type RawResponse } from "../raw-http.ts";
+import { startLocalServer, type LocalServer } from "../local-server.ts";
+import { host } from "../rows/service.ts";
 
 let local: LocalServer;
 /** As many connections as there may be, each with a request that waits. */

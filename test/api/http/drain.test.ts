@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Drain } from "../../../api/http/drain.js";
-import { startLocalServer, type LocalServer } from "../local-server.js";
+import { Drain } from "../../../api/http/drain.ts";
+import { startLocalServer, type LocalServer } from "../local-server.ts";
 
 let drain: Drain;
 let local: LocalServer;

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { startLocalServer } from "../local-server.js";
-import { host } from "../rows/service.js";
+import { startLocalServer } from "../local-server.ts";
+import { host } from "../rows/service.ts";
 
 type End = (client: Socket, server: Socket) => unknown;
 const closes: End = (client) => client.destroy();

@@ -2,14 +2,14 @@
  * The HTTP layer under attack, on one node: what each row of the security list is served.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Client } from "../behaviour/client.js";
-import { hastyOptions, startLocalServer, tightOptions } from "../local-server.js";
-import type { LocalServer } from "../local-server.js";
-import { bodyRows } from "../rows/bodies.js";
-import { connectionRows } from "../rows/connections.js";
-import { headerRows } from "../rows/headers.js";
-import { pathRows } from "../rows/paths.js";
-import type { Service } from "../rows/service.js";
+import { Client } from "../behaviour/client.ts";
+import { hastyOptions, startLocalServer, tightOptions } from "../local-server.ts";
+import type { LocalServer } from "../local-server.ts";
+import { bodyRows } from "../rows/bodies.ts";
+import { connectionRows } from "../rows/connections.ts";
+import { headerRows } from "../rows/headers.ts";
+import { pathRows } from "../rows/paths.ts";
+import type { Service } from "../rows/service.ts";
 
 describe.each([
   { name: "one node", options: tightOptions },

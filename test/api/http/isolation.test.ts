@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, test } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import { askUpgrade, rawConnection, requestText, until, watchedServer } from "../connection-fixture.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { askUpgrade, rawConnection, requestText, until, watchedServer } from "../connection-fixture.ts";
 
 const outage = new SlctError("no_leader", "no leader");
 const codeOf = (text: string) => (JSON.parse(text) as { code: string }).code;

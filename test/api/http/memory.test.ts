@@ -2,11 +2,11 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import type { MemoryLimits } from "../../../api/memory/memory.js";
-import { Claim, parsedBytesOf, Room } from "../../../api/memory/room.js";
-import type { ProblemOut } from "../../../protocol/http/responses.js";
-import type { RunOut } from "../../../protocol/http/runs.js";
-import { startLocalServer } from "../local-server.js";
+import type { MemoryLimits } from "../../../api/memory/memory.ts";
+import { Claim, parsedBytesOf, Room } from "../../../api/memory/room.ts";
+import type { ProblemOut } from "../../../protocol/http/responses.ts";
+import type { RunOut } from "../../../protocol/http/runs.ts";
+import { startLocalServer } from "../local-server.ts";
 
 const megabyte = 1_000_000;
 

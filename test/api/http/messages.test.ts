@@ -1,9 +1,9 @@
 /** The reader of a connection's messages, at both ends: any split of the bytes, garbage, and huge lengths. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { headLine, isClientHead, isNodeHead, MessageReader } from "../../../protocol/http/connection.js";
-import { requestLimits, responseLimits, type ClientHead, type NodeHead } from "../../../protocol/http/connection.js";
-import { seedsFrom } from "../../seeds.js";
+import { headLine, isClientHead, isNodeHead, MessageReader } from "../../../protocol/http/connection.ts";
+import { requestLimits, responseLimits, type ClientHead, type NodeHead } from "../../../protocol/http/connection.ts";
+import { seedsFrom } from "../../seeds.ts";
 
 const runs = { numRuns: 150, seed: seedsFrom(1, 1)[0]! };
 

@@ -1,8 +1,8 @@
 /** A run whose commit meets the quota `states=` of its worker's token. */
 import { expect, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { batch, workflow, worker } from "../../../sdk/sdk.js";
-import { TokenFixture } from "../token-fixture.js";
+import { createClient } from "../../../sdk/client.ts";
+import { batch, workflow, worker } from "../../../sdk/sdk.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 const api = new TokenFixture();
 

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { startLocalServer } from "../local-server.js";
-import { TokenFixture } from "../token-fixture.js";
+import { startLocalServer } from "../local-server.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 /** No handshake gets as far as the certificate. */
 async function startSecure(headersTimeoutMs: number) {

@@ -2,7 +2,7 @@
  * Requests that are valid HTTP and valid JSON, and break a rule of the protocol. Rows P3, P8, P10–P12, P15 of the security
  * list; the limits are the defaults.
  */
-import { parked, select } from "../behaviour/client.js";
+import { parked, select } from "../behaviour/client.ts";
 
 /** One case of a select; all are `bad_request`. */
 export const badCases: readonly (readonly [name: string, text: string])[] = [

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { gzipSync } from "node:zlib";
 import { expect } from "vitest";
-import { statePath, unique } from "../behaviour/client.js";
-import { expectRefusal, readAll } from "../raw-http.js";
-import { host, json, last, raw, rowsOf, type Row } from "./service.js";
+import { statePath, unique } from "../behaviour/client.ts";
+import { expectRefusal, readAll } from "../raw-http.ts";
+import { host, json, last, raw, rowsOf, type Row } from "./service.ts";
 
 const put = (id: string, headers: string) => `PUT ${statePath(id)} HTTP/1.1\r\n${host}${headers}`;
 

@@ -3,9 +3,9 @@
  */
 import { connect } from "node:net";
 import { expect } from "vitest";
-import { unique } from "../behaviour/client.js";
-import { expectRefusal } from "../raw-http.js";
-import { host, json, last, raw, type Row } from "./service.js";
+import { unique } from "../behaviour/client.ts";
+import { expectRefusal } from "../raw-http.ts";
+import { host, json, last, raw, type Row } from "./service.ts";
 
 const pipelined = 1000;
 

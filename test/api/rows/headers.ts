@@ -2,8 +2,8 @@
  * Headers and forms of requests. Rows H4–H9 of the security list.
  */
 import { expect } from "vitest";
-import { expectRefusal } from "../raw-http.js";
-import { host, json, last, raw, rowsOf, type Row } from "./service.js";
+import { expectRefusal } from "../raw-http.ts";
+import { host, json, last, raw, rowsOf, type Row } from "./service.ts";
 
 export const headerRows: readonly Row[] = [
   {

@@ -2,9 +2,9 @@
  * Names in paths. Rows P7–P9, P14 of the security list.
  */
 import { expect } from "vitest";
-import { parked, recv, select, statePath, unique } from "../behaviour/client.js";
-import { expectRefusal } from "../raw-http.js";
-import { host, json, last, raw, rowsOf, type Row } from "./service.js";
+import { parked, recv, select, statePath, unique } from "../behaviour/client.ts";
+import { expectRefusal } from "../raw-http.ts";
+import { host, json, last, raw, rowsOf, type Row } from "./service.ts";
 
 export const pathRows: readonly Row[] = [
   ...rowsOf(

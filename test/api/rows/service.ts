@@ -2,9 +2,9 @@
  * What the rows of the security list are sent to: one node, on its own or of a cluster. A row is a name and a request
  * with what must come of it; whether the service is well afterwards is asked by the test that runs it.
  */
-import type { ApiLimits } from "../../../api/rules.js";
-import type { Client } from "../behaviour/client.js";
-import { exchangeRaw, type RawResponse } from "../raw-http.js";
+import type { ApiLimits } from "../../../api/rules.ts";
+import type { Client } from "../behaviour/client.ts";
+import { exchangeRaw, type RawResponse } from "../raw-http.ts";
 
 export interface Service {
   readonly port: number;

@@ -3,14 +3,14 @@
  * prefixes of the token.
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { TokenList } from "../../../api/access/token-list.js";
-import { hashOf, parseTokens, writeRights } from "../../../api/access/tokens.js";
-import { schemas, type BodyName } from "../../../api/contract.js";
-import { routes } from "../../../api/routes.js";
-import { startLocalServer, type LocalServer } from "../local-server.js";
-import { stopBudgetClock } from "../token-fixture.js";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import { typeOf } from "../../../protocol/names.js";
+import { TokenList } from "../../../api/access/token-list.ts";
+import { hashOf, parseTokens, writeRights } from "../../../api/access/tokens.ts";
+import { schemas, type BodyName } from "../../../api/contract.ts";
+import { routes } from "../../../api/routes.ts";
+import { startLocalServer, type LocalServer } from "../local-server.ts";
+import { stopBudgetClock } from "../token-fixture.ts";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import { typeOf } from "../../../protocol/names.ts";
 
 const rights = {
   reader: "read shop/",

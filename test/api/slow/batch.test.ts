@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
-import { TokenList } from "../../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import { startLocalServer } from "../local-server.js";
-import { stopBudgetClock } from "../token-fixture.js";
+import { TokenList } from "../../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../../api/access/tokens.ts";
+import { startLocalServer } from "../local-server.ts";
+import { stopBudgetClock } from "../token-fixture.ts";
 
 interface TestResponse {
   readonly Status: number;

@@ -3,11 +3,11 @@
  */
 import { Ajv } from "ajv";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { TokenList } from "../../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import { schemas, type ResponseName, type Responses } from "../../../api/contract.js";
-import { Client, ready, recv, select, send, statePath } from "../behaviour/client.js";
-import { startLocalServer, type LocalServer } from "../local-server.js";
+import { TokenList } from "../../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../../api/access/tokens.ts";
+import { schemas, type ResponseName, type Responses } from "../../../api/contract.ts";
+import { Client, ready, recv, select, send, statePath } from "../behaviour/client.ts";
+import { startLocalServer, type LocalServer } from "../local-server.ts";
 
 const ajv = new Ajv({ allowUnionTypes: true });
 let server: LocalServer;

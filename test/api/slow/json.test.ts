@@ -3,14 +3,14 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { joinChunks, listChunks } from "../../../api/wire/json/writer.js";
-import { compactJson, parseBody } from "../../../api/wire/json/reader.js";
-import type { Envelope, JsonLimits } from "../../../api/wire/json/reader.js";
-import { defaultLimits } from "../../../api/rules.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { fieldsOf } from "../../../api/wire/fields.js";
-import type { BodyName } from "../../../api/contract.js";
-import { badTexts, badUtf8 } from "../rows/bad-json.js";
+import { joinChunks, listChunks } from "../../../api/wire/json/writer.ts";
+import { compactJson, parseBody } from "../../../api/wire/json/reader.ts";
+import type { Envelope, JsonLimits } from "../../../api/wire/json/reader.ts";
+import { defaultLimits } from "../../../api/rules.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { fieldsOf } from "../../../api/wire/fields.ts";
+import type { BodyName } from "../../../api/contract.ts";
+import { badTexts, badUtf8 } from "../rows/bad-json.ts";
 
 const parse = (text: string | Buffer, name: BodyName = "PutBody", limits: JsonLimits = defaultLimits) =>
   parseBody(Buffer.from(text), limits, fieldsOf(name)).value;

@@ -2,12 +2,12 @@
  * The routes of docs/api/runs.md, with a real worker and a token for one namespace. Who may use them: access.test.ts.
  */
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { examples } from "../../../tools/reference/openapi/examples.js";
-import { activity, channel, encrypted, Failure, implement, workflow } from "../../../sdk/sdk.js";
-import { cluster, dataOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { startLocalServer } from "../local-server.js";
-import { ask, change, run } from "../run-fixture.js";
-import { TokenFixture } from "../token-fixture.js";
+import { examples } from "../../../tools/reference/openapi/examples.ts";
+import { activity, channel, encrypted, Failure, implement, workflow } from "../../../sdk/sdk.ts";
+import { cluster, dataOf, until, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { startLocalServer } from "../local-server.ts";
+import { ask, change, run } from "../run-fixture.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 useTestCluster({ namespace: "shop" });
 

@@ -1,9 +1,9 @@
 /** The routes of docs/api/runs.md, with real callers, and TypeScript workers at the same queue. */
 import { describe, expect, test } from "vitest";
-import type { TaskOut } from "../../../protocol/http/runs.js";
-import { activity, encrypted, implement, workflow, type ActivityOptions, type Failure } from "../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { ask, change } from "../run-fixture.js";
+import type { TaskOut } from "../../../protocol/http/runs.ts";
+import { activity, encrypted, implement, workflow, type ActivityOptions, type Failure } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { ask, change } from "../run-fixture.ts";
 
 useTestCluster({ namespace: "shop", largeValues: true });
 

@@ -1,16 +1,16 @@
 /** The node's end of an upgraded connection: a request gets what it would get by HTTP, within the connection's limits. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { TokenList } from "../../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import { Drain } from "../../../api/http/drain.js";
-import { routes } from "../../../api/routes.js";
-import { defaultLimits } from "../../../api/rules.js";
-import { headLine, openMax } from "../../../protocol/http/connection.js";
-import { Transport, type Call } from "../../../sdk/client/http/transport.js";
-import type { SlctError } from "../../../sdk/values/errors.js";
-import { askUpgrade, rawConnection, requestText, until, watchedServer } from "../connection-fixture.js";
-import { seedsFrom } from "../../seeds.js";
+import { TokenList } from "../../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../../api/access/tokens.ts";
+import { Drain } from "../../../api/http/drain.ts";
+import { routes } from "../../../api/routes.ts";
+import { defaultLimits } from "../../../api/rules.ts";
+import { headLine, openMax } from "../../../protocol/http/connection.ts";
+import { Transport, type Call } from "../../../sdk/client/http/transport.ts";
+import type { SlctError } from "../../../sdk/values/errors.ts";
+import { askUpgrade, rawConnection, requestText, until, watchedServer } from "../connection-fixture.ts";
+import { seedsFrom } from "../../seeds.ts";
 
 const limits = { ...defaultLimits, bodyBytesMax: 10_000, bodyBytesSoft: 5000 };
 const numbers = (length: number) => Array.from({ length }, (_, n) => n + 1);

@@ -1,7 +1,7 @@
 /** The fields that change a state without its lock. test/select/transcripts has their rules. */
 import { expect, test } from "vitest";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { TokenFixture } from "../token-fixture.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { TokenFixture } from "../token-fixture.ts";
 
 const api = new TokenFixture({ version: 3 });
 const waiting = { Selects: [{ ID: "wait" }] };

@@ -3,9 +3,9 @@
  * another release, so these digests never change.
  */
 import { expect, test } from "vitest";
-import { defaultLimits, type Rules } from "../../../api/rules.js";
-import { readBody } from "../../../api/wire/checks.js";
-import { patchCommand, putCommand } from "../../../api/wire/commands.js";
+import { defaultLimits, type Rules } from "../../../api/rules.ts";
+import { readBody } from "../../../api/wire/checks.ts";
+import { patchCommand, putCommand } from "../../../api/wire/commands.ts";
 
 const target = { id: "a", given: {}, rules: { limits: defaultLimits } as Rules };
 const Cases = [

@@ -2,8 +2,8 @@
  * The scanner compares most keys by a hash. It must find exactly the duplicates that a comparison of strings finds.
  */
 import { expect, test } from "vitest";
-import { compactJson } from "../../../api/wire/json/reader.js";
-import { Random } from "../../../runs/format/random.js";
+import { compactJson } from "../../../api/wire/json/reader.ts";
+import { Random } from "../../../runs/format/random.ts";
 
 const limits = { jsonDepthMax: 64, jsonValuesMax: 50_000 };
 /** `Aa` and `BB` have the same hash, and two keys have a second spelling. */

@@ -2,10 +2,10 @@
  * Names of fields as clients write them: taken, skipped, refused with the right one, or ignored and reported.
  */
 import { describe, expect, test } from "vitest";
-import type { BodyName } from "../../../api/contract.js";
-import { defaultLimits } from "../../../api/rules.js";
-import { readBody } from "../../../api/wire/checks.js";
-import { SlctError } from "../../../protocol/errors.js";
+import type { BodyName } from "../../../api/contract.ts";
+import { defaultLimits } from "../../../api/rules.ts";
+import { readBody } from "../../../api/wire/checks.ts";
+import { SlctError } from "../../../protocol/errors.ts";
 
 function read(name: BodyName, value: object): string {
   try {

@@ -1,7 +1,7 @@
 /** The routes for runs have the plain view of values, and their forms only with the header. */
 import { expect, onTestFinished, test } from "vitest";
-import { activity, workflow } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import { activity, workflow } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 const value = { due: new Date(0), id: 9007199254740993n, tags: new Set(["a"]) };
 const plain = '{"due":"1970-01-01T00:00:00.000Z","id":9007199254740993,"tags":["a"]}';

@@ -2,7 +2,7 @@
  * Which names count as misspelt.
  */
 import { describe, expect, test } from "vitest";
-import { nearest } from "../../../protocol/near.js";
+import { nearest } from "../../../protocol/near.ts";
 
 const state = ["Data", "Vars", "Callback", "Selects", "ID", "Lock", "Hold", "Cancel", "Make", "Close", "Spawn"];
 const parts = [

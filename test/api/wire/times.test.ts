@@ -3,8 +3,8 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { afterMs, instantMs, unixSecondsMs } from "../../../api/wire/times.js";
-import { outcome } from "../outcome.js";
+import { afterMs, instantMs, unixSecondsMs } from "../../../api/wire/times.ts";
+import { outcome } from "../outcome.ts";
 
 describe("time", () => {
   test.each([

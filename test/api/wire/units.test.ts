@@ -2,8 +2,8 @@
  * Every duration in a body can have a unit. The routes for runs and definitions need it, and refuse names that they lack.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { leaseMsOf } from "../../../api/wire/query.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import { leaseMsOf } from "../../../api/wire/query.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 const callback = (For: number | string) => ({ Type: 1, URI: "http://worker", Retry: { For } });
 

@@ -3,19 +3,19 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { parseReturned, renderDelivery } from "../../../api/wire/callback.js";
-import { problems } from "../../../api/error-table.js";
-import { problemBody, refusalError, toProblem } from "../../../api/problem.js";
-import { cursorOf, cursorText, parseQuery } from "../../../api/wire/query.js";
-import { defaultLimits } from "../../../api/rules.js";
-import { readBody } from "../../../api/wire/checks.js";
-import { parseCases } from "../../../api/wire/parts.js";
-import { stateId } from "../../../api/wire/values.js";
-import { SlctError, errorCodes } from "../../../protocol/errors.js";
-import { outcome } from "../outcome.js";
-import { badCases } from "../rows/bad-requests.js";
-import type { PutCommand } from "../../../select/command.js";
-import type { Result, State } from "../../../select/types.js";
+import { parseReturned, renderDelivery } from "../../../api/wire/callback.ts";
+import { problems } from "../../../api/error-table.ts";
+import { problemBody, refusalError, toProblem } from "../../../api/problem.ts";
+import { cursorOf, cursorText, parseQuery } from "../../../api/wire/query.ts";
+import { defaultLimits } from "../../../api/rules.ts";
+import { readBody } from "../../../api/wire/checks.ts";
+import { parseCases } from "../../../api/wire/parts.ts";
+import { stateId } from "../../../api/wire/values.ts";
+import { SlctError, errorCodes } from "../../../protocol/errors.ts";
+import { outcome } from "../outcome.ts";
+import { badCases } from "../rows/bad-requests.ts";
+import type { PutCommand } from "../../../select/command.ts";
+import type { Result, State } from "../../../select/types.ts";
 
 const raw = (text: string) => Buffer.from(text);
 

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { withoutFields } from "../../../api/wire/json/fields.js";
+import { withoutFields } from "../../../api/wire/json/fields.ts";
 
 const names = new Set(["a", 'b"']);
 const without = (value: unknown) => withoutFields(Buffer.from(JSON.stringify(value)), names).toString();

@@ -3,11 +3,11 @@
  * cluster in memory, so the figures do not depend on the machine. Lower a budget when a change has lowered its count.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { createTestCluster } from "../../../src/testing/testing.js";
-import { workflows } from "../../../tools/bench/workflows/definitions.js";
-import { programsOf } from "../../../tools/bench/workflows/slct-engine.js";
-import { workflowLoads } from "../../../tools/bench/workflows/workloads.js";
-import { benchBudgets } from "../../../tools/meter/budgets.js";
+import { createTestCluster } from "../../../src/testing/testing.ts";
+import { workflows } from "../../../tools/bench/workflows/definitions.ts";
+import { programsOf } from "../../../tools/bench/workflows/slct-engine.ts";
+import { workflowLoads } from "../../../tools/bench/workflows/workloads.ts";
+import { benchBudgets } from "../../../tools/meter/budgets.ts";
 
 test.each(workflowLoads)("$label $name", async (load) => {
   const [run, unitsPerRun] = load.warmup ? [load.warmup, load.unitsPerRun / 10] : [load.run, load.unitsPerRun];

@@ -1,15 +1,15 @@
 /** The linearizability checker, with known histories, random small ones and large ones. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { checkLinearizable } from "../../../tools/chaos/checks/linearizability.js";
-import { Random } from "../../../tools/random.js";
+import { checkLinearizable } from "../../../tools/chaos/checks/linearizability.ts";
+import { Random } from "../../../tools/random.ts";
 import {
   registerModel,
   type Register,
   type RegisterCall,
   type RegisterInput,
   type RegisterOutput,
-} from "../../../tools/chaos/checks/register.js";
+} from "../../../tools/chaos/checks/register.ts";
 
 const initial = { version: 1, value: "" };
 const check = (calls: readonly RegisterCall[], stepsMax?: number) =>

@@ -1,11 +1,11 @@
 /** What the command tells about runs in a test cluster. */
 import { Readable } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Fetch } from "../../../sdk/client.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { invoke } from "../invoke.js";
+import type { Fetch } from "../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { invoke } from "../invoke.ts";
 
 useTestCluster({ namespace: undefined });
 

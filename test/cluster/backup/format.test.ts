@@ -1,10 +1,10 @@
 /** A continuous backup of format 1 restores. Its first objects are plain, and the later ones encrypted. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { StateMark } from "../../../cluster/links.js";
-import { parsePeerKeys } from "../../../cluster/peers/keys.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { Site } from "./site.js";
+import type { StateMark } from "../../../cluster/links.ts";
+import { parsePeerKeys } from "../../../cluster/peers/keys.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { Site } from "./site.ts";
 
 const { key, plain, encrypted, objects } = JSON.parse(
   readFileSync(new URL("format-1.json", import.meta.url), "utf8"),

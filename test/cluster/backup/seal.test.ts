@@ -1,9 +1,9 @@
 /** The bytes of an object: nothing but what was written opens, and only with its key. */
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
-import { DamageError } from "../../../cluster/backup/errors.js";
-import { seal, unseal } from "../../../cluster/backup/seal.js";
-import { parsePeerKeys } from "../../../cluster/peers/keys.js";
+import { DamageError } from "../../../cluster/backup/errors.ts";
+import { seal, unseal } from "../../../cluster/backup/seal.ts";
+import { parsePeerKeys } from "../../../cluster/peers/keys.ts";
 
 const [key, other] = parsePeerKeys(`${"a".repeat(64)}\n${"b".repeat(64)}`);
 if (key === undefined || other === undefined) throw new Error("two keys");

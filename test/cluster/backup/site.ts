@@ -4,23 +4,23 @@
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import type { Point } from "../../../cluster/backup/download.js";
-import { findBackup } from "../../../cluster/backup/find.js";
-import type { BackupKey } from "../../../cluster/backup/seal.js";
-import type { BackupTarget } from "../../../cluster/backup/uploader.js";
-import { decodeEntry, stampOf } from "../../../cluster/codec.js";
-import { isMissing } from "../../../cluster/disk/storage-error.js";
-import type { AlarmKind, BackupStatus, StateMark } from "../../../cluster/links.js";
-import { restoreToPoint } from "../../../cluster/backup/offline/point-in-time.js";
-import type { Replica } from "../../../cluster/replica.js";
-import { inspectArchive } from "../../../cluster/snapshots/restore.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import type { StoreAccess } from "../../../cluster/settings/stores.js";
-import type { ConfigBody, ConfigChangedOut } from "../../../protocol/http/config.js";
-import { settings } from "../engine.js";
-import type { LocalMember } from "../local-member.js";
-import { hasty, SnapshotCluster } from "../snapshots/snapshot-cluster.js";
+import type { Point } from "../../../cluster/backup/download.ts";
+import { findBackup } from "../../../cluster/backup/find.ts";
+import type { BackupKey } from "../../../cluster/backup/seal.ts";
+import type { BackupTarget } from "../../../cluster/backup/uploader.ts";
+import { decodeEntry, stampOf } from "../../../cluster/codec.ts";
+import { isMissing } from "../../../cluster/disk/storage-error.ts";
+import type { AlarmKind, BackupStatus, StateMark } from "../../../cluster/links.ts";
+import { restoreToPoint } from "../../../cluster/backup/offline/point-in-time.ts";
+import type { Replica } from "../../../cluster/replica.ts";
+import { inspectArchive } from "../../../cluster/snapshots/restore.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import type { StoreAccess } from "../../../cluster/settings/stores.ts";
+import type { ConfigBody, ConfigChangedOut } from "../../../protocol/http/config.ts";
+import { settings } from "../engine.ts";
+import type { LocalMember } from "../local-member.ts";
+import { hasty, SnapshotCluster } from "../snapshots/snapshot-cluster.ts";
 
 export interface Start extends Partial<LocalMember> {
   /** `false`: the node has no `--backup-to`, and cannot open the backup of its cluster. */

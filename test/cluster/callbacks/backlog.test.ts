@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Backlog } from "../../../cluster/callbacks/backlog.js";
-import { Receivers } from "../../../cluster/callbacks/receivers.js";
-import type { State } from "../../../select/types.js";
+import { Backlog } from "../../../cluster/callbacks/backlog.ts";
+import { Receivers } from "../../../cluster/callbacks/receivers.ts";
+import type { State } from "../../../select/types.ts";
 
 test("a URL gets the states with a higher priority first", () => {
   const backlog = new Backlog("n1");

@@ -1,10 +1,10 @@
 /**
  * One caller of callbacks, allowed to reach 127.0.0.1.
  */
-import { Caller, type CallerOptions, type CallResult } from "../../../cluster/callbacks/call.js";
-import { parseAllow } from "../../../cluster/callbacks/guard.js";
-import { onCleanUp } from "../cleanup.js";
-import { receive, type Responder } from "./receiver.js";
+import { Caller, type CallerOptions, type CallResult } from "../../../cluster/callbacks/call.ts";
+import { parseAllow } from "../../../cluster/callbacks/guard.ts";
+import { onCleanUp } from "../cleanup.ts";
+import { receive, type Responder } from "./receiver.ts";
 
 export function createCaller(options: Partial<CallerOptions> = {}): Caller {
   const caller = new Caller({

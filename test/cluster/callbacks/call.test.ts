@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import type { CallResult } from "../../../cluster/callbacks/call.js";
-import { responded, call, createCaller } from "./call-fixture.js";
-import { cleanUp, onCleanUp } from "../cleanup.js";
-import { receive } from "./receiver.js";
+import type { CallResult } from "../../../cluster/callbacks/call.ts";
+import { responded, call, createCaller } from "./call-fixture.ts";
+import { cleanUp, onCleanUp } from "../cleanup.ts";
+import { receive } from "./receiver.ts";
 
 afterEach(cleanUp);
 

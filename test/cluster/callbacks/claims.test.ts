@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { Claims } from "../../../cluster/callbacks/claims.js";
-import { Receivers, type ReceiverSlot } from "../../../cluster/callbacks/receivers.js";
-import type { Command } from "../../../select/command.js";
-import type { StateDelivery } from "../../../select/outcome.js";
-import type { State } from "../../../select/types.js";
-import { Engine } from "../engine.js";
-import { ManualTime } from "../manual-time.js";
+import { Claims } from "../../../cluster/callbacks/claims.ts";
+import { Receivers, type ReceiverSlot } from "../../../cluster/callbacks/receivers.ts";
+import type { Command } from "../../../select/command.ts";
+import type { StateDelivery } from "../../../select/outcome.ts";
+import type { State } from "../../../select/types.ts";
+import { Engine } from "../engine.ts";
+import { ManualTime } from "../manual-time.ts";
 
 const put = (id: string, uri: string): Command => ({
   ...{ kind: "put", id, digest: id, callback: { type: 1, uri } },

@@ -1,15 +1,15 @@
 /**
  * A callback dispatcher between real receivers and a log whose responses the test decides.
  */
-import type { Command } from "../../../select/command.js";
-import type { StateDelivery, Outcome } from "../../../select/outcome.js";
-import type { State } from "../../../select/types.js";
-import { SlctError } from "../../../protocol/errors.js";
-import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
-import { Dispatcher, type DispatcherOptions } from "../../../cluster/callbacks/dispatcher.js";
-import { receiverOf } from "../../../cluster/callbacks/receivers.js";
-import type { CallbackConfig } from "../../../cluster/config.js";
-import { onCleanUp } from "../cleanup.js";
+import type { Command } from "../../../select/command.ts";
+import type { StateDelivery, Outcome } from "../../../select/outcome.ts";
+import type { State } from "../../../select/types.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { CallbackEnd } from "../../../cluster/callbacks/delivery.ts";
+import { Dispatcher, type DispatcherOptions } from "../../../cluster/callbacks/dispatcher.ts";
+import { receiverOf } from "../../../cluster/callbacks/receivers.ts";
+import type { CallbackConfig } from "../../../cluster/config.ts";
+import { onCleanUp } from "../cleanup.ts";
 
 export const secret = Buffer.alloc(32, 7);
 export const config: CallbackConfig = {

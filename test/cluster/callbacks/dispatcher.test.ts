@@ -1,14 +1,14 @@
 import { createHmac } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { afterEach, describe, expect, it } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import type { Command } from "../../../select/command.js";
-import type { Outcome } from "../../../select/outcome.js";
-import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
-import type { CallbackConfig } from "../../../cluster/config.js";
-import { accepted, failed, deliver, lockUntil, openDispatcher, put, secret } from "./dispatcher-fixture.js";
-import { cleanUp } from "../cleanup.js";
-import { receive, type Responder } from "./receiver.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { Command } from "../../../select/command.ts";
+import type { Outcome } from "../../../select/outcome.ts";
+import type { CallbackEnd } from "../../../cluster/callbacks/delivery.ts";
+import type { CallbackConfig } from "../../../cluster/config.ts";
+import { accepted, failed, deliver, lockUntil, openDispatcher, put, secret } from "./dispatcher-fixture.ts";
+import { cleanUp } from "../cleanup.ts";
+import { receive, type Responder } from "./receiver.ts";
 
 afterEach(cleanUp);
 

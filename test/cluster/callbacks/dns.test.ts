@@ -1,7 +1,7 @@
 import { lookup } from "node:dns/promises";
 import { expect, it } from "vitest";
-import { createResolve } from "../../../cluster/callbacks/dns.js";
-import { addressesOf } from "../../../cluster/lookup.js";
+import { createResolve } from "../../../cluster/callbacks/dns.ts";
+import { addressesOf } from "../../../cluster/lookup.ts";
 
 it("finds the addresses that the system finds in its hosts file, of both families", async () => {
   expect(await addressesOf("localhost")).toEqual(await lookup("localhost", { all: true }));

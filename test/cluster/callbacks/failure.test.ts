@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { readRetryAfter, sanitise } from "../../../cluster/callbacks/failure.js";
+import { readRetryAfter, sanitise } from "../../../cluster/callbacks/failure.ts";
 
 describe("readRetryAfter", () => {
   it.each<[string | undefined, number | undefined]>([

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import { checkCallbackUrl, checkResolved, createCallbackCheck, parseAllow } from "../../../cluster/callbacks/guard.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { checkCallbackUrl, checkResolved, createCallbackCheck, parseAllow } from "../../../cluster/callbacks/guard.ts";
 
 const nothing = parseAllow([]);
 

@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { onCleanUp } from "../cleanup.js";
+import { onCleanUp } from "../cleanup.ts";
 
 export interface Received {
   readonly method: string;

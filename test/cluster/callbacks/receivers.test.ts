@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Receivers, type ReceiverSlot, type SlotEnd } from "../../../cluster/callbacks/receivers.js";
+import { Receivers, type ReceiverSlot, type SlotEnd } from "../../../cluster/callbacks/receivers.ts";
 
 const host = "h:1";
 const down: SlotEnd = { error: "connection refused" };

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { Reports } from "../../../cluster/callbacks/reports.js";
-import type { State } from "../../../select/types.js";
-import { ManualTime } from "../manual-time.js";
+import { Reports } from "../../../cluster/callbacks/reports.ts";
+import type { State } from "../../../select/types.ts";
+import { ManualTime } from "../manual-time.ts";
 
 function open() {
   const lines: object[] = [];

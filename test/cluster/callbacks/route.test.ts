@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
-import { createResolve } from "../../../cluster/callbacks/dns.js";
-import { parseAllow } from "../../../cluster/callbacks/guard.js";
-import { call, createCaller } from "./call-fixture.js";
-import { cleanUp, onCleanUp } from "../cleanup.js";
-import { receive } from "./receiver.js";
+import { createResolve } from "../../../cluster/callbacks/dns.ts";
+import { parseAllow } from "../../../cluster/callbacks/guard.ts";
+import { call, createCaller } from "./call-fixture.ts";
+import { cleanUp, onCleanUp } from "../cleanup.ts";
+import { receive } from "./receiver.ts";
 
 afterEach(cleanUp);
 

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Sign } from "../../../cluster/callbacks/sign.js";
-import { systemTime } from "../../../cluster/environment.js";
-import { SlctError } from "../../../protocol/errors.js";
-import type { Command } from "../../../select/command.js";
-import { Engine, settled } from "../engine.js";
+import { Sign } from "../../../cluster/callbacks/sign.ts";
+import { systemTime } from "../../../cluster/environment.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { Command } from "../../../select/command.ts";
+import { Engine, settled } from "../engine.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
+import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.ts";
 
 const first = Buffer.alloc(32, 1);
 const second = Buffer.alloc(24, 2);

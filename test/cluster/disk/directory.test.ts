@@ -2,9 +2,9 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { readIfThere, replaceFile } from "../../../cluster/disk/directory.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { run } from "./child.js";
+import { readIfThere, replaceFile } from "../../../cluster/disk/directory.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { run } from "./child.ts";
 
 let root: string;
 beforeEach(async () => {

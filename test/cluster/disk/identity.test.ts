@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { findIdentity, openIdentity } from "../../../cluster/disk/identity.js";
+import { findIdentity, openIdentity } from "../../../cluster/disk/identity.ts";
 
 const members = [{ id: "n1", peer: "h:1", api: "http://h" }];
 const open = (clusterId = "c", nodeId = "n1") => openIdentity(dir, clusterId, nodeId, members);

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { Instances } from "../../../cluster/disk/instances.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
 
 let dir = "";
 beforeEach(() => {

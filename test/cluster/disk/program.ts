@@ -6,8 +6,8 @@
  */
 import { writeSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { SegmentLog } from "../../../cluster/log/segment-log.js";
-import { LevelStore } from "../../../cluster/store/level-store.js";
+import { SegmentLog } from "../../../cluster/log/segment-log.ts";
+import { LevelStore } from "../../../cluster/store/level-store.ts";
 
 const [mode = "", dir = "", argument = ""] = process.argv.slice(2);
 /** Writes after the first failure, when there is space again. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ClusterClock, skewMsMax } from "../../../cluster/health/cluster-clock.js";
+import { ClusterClock, skewMsMax } from "../../../cluster/health/cluster-clock.ts";
 
 const startMs = 1_700_000_000_000;
 const hourMs = 3_600_000;

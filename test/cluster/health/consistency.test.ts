@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { Alarms } from "../../../cluster/health/alarms.js";
-import { Consistency, periodMs } from "../../../cluster/health/consistency.js";
-import { type StateMark } from "../../../cluster/links.js";
+import { Alarms } from "../../../cluster/health/alarms.ts";
+import { Consistency, periodMs } from "../../../cluster/health/consistency.ts";
+import { type StateMark } from "../../../cluster/links.ts";
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 

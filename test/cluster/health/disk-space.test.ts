@@ -1,7 +1,7 @@
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
-import { spaceOf } from "../../../cluster/health/disk-space.js";
+import { spaceOf } from "../../../cluster/health/disk-space.ts";
 
 test("this machine's disk has the size that the system says", async () => {
   const { blocks, bsize } = statfsSync(tmpdir());

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { Health } from "../../../cluster/health/health.js";
-import { ManualTime } from "../manual-time.js";
-import type { StateMark } from "../../../cluster/links.js";
-import { alarmKinds, type AlarmKind } from "../../../cluster/links.js";
+import { Health } from "../../../cluster/health/health.ts";
+import { ManualTime } from "../manual-time.ts";
+import type { StateMark } from "../../../cluster/links.ts";
+import { alarmKinds, type AlarmKind } from "../../../cluster/links.ts";
 
 const mebibyte = 1024 * 1024;
 const freeMin = 512 * mebibyte;

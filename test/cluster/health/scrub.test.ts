@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { Scrub } from "../../../cluster/health/scrub.js";
-import { ManualTime } from "../manual-time.js";
+import { Scrub } from "../../../cluster/health/scrub.ts";
+import { ManualTime } from "../manual-time.ts";
 
 /** A store that takes `fullMs` to read at full speed. */
 function open(fullMs: number) {

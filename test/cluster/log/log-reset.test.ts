@@ -2,12 +2,12 @@
  * A log that is reset to a snapshot, and one that is compacted but keeps a tail.
  */
 import { describe, expect, test } from "vitest";
-import type { SegmentLog } from "../../../cluster/log/segment-log.js";
-import { entriesOf } from "../../contract/log-reader.js";
-import { expectWritable, openLog, segmentBytes } from "./log-script.js";
-import { MemoryFiles } from "./memory-files.js";
-import { Random } from "../../../tools/random.js";
-import { crashesAt } from "./tearing.js";
+import type { SegmentLog } from "../../../cluster/log/segment-log.ts";
+import { entriesOf } from "../../contract/log-reader.ts";
+import { expectWritable, openLog, segmentBytes } from "./log-script.ts";
+import { MemoryFiles } from "./memory-files.ts";
+import { Random } from "../../../tools/random.ts";
+import { crashesAt } from "./tearing.ts";
 
 const vote = { currentTerm: 7, votedFor: "n3", commitIndex: 12 };
 

@@ -2,8 +2,8 @@
  * Files in memory that fail like real ones: crashes that lose names, torn writes, errors, flipped bits.
  */
 import { basename, dirname } from "node:path";
-import type { Files, LogFile } from "../../../cluster/log/files.js";
-import { StorageError } from "../../../cluster/disk/storage-error.js";
+import type { Files, LogFile } from "../../../cluster/log/files.ts";
+import { StorageError } from "../../../cluster/disk/storage-error.ts";
 
 interface Content {
   bytes: Buffer;

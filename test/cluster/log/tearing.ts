@@ -2,8 +2,8 @@
  * The results that a crash during one step of the log can have: nothing was done, a name is lost, or any sectors of a
  * write are missing.
  */
-import type { MemoryFiles, Step } from "./memory-files.js";
-import type { Random } from "../../../tools/random.js";
+import type { MemoryFiles, Step } from "./memory-files.ts";
+import type { Random } from "../../../tools/random.ts";
 
 const sectorBytes = 512;
 

@@ -2,7 +2,7 @@
  * When a node may say that it is ready: not while it only believes so.
  */
 import { beforeEach, expect, test } from "vitest";
-import { CatchUp } from "../../../cluster/members/catch-up.js";
+import { CatchUp } from "../../../cluster/members/catch-up.ts";
 
 const raft: { leader: string | null; commitIndex: number } = { leader: null, commitIndex: 0 };
 const store = { appliedIndex: 0 };

@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
-import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.js";
-import { Timers } from "../../../cluster/requests/deadlines/timers.js";
-import { votersOf } from "../../../raft/configuration.js";
-import { SlctError } from "../../../protocol/errors.js";
-import { dueOf } from "../../../select/keys.js";
-import type { Meta, Settings } from "../../../select/types.js";
-import { countedTime } from "../counted-time.js";
-import { Engine, settings, settled } from "../engine.js";
-import { Mesh } from "../mesh.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.ts";
+import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.ts";
+import { Timers } from "../../../cluster/requests/deadlines/timers.ts";
+import { votersOf } from "../../../raft/configuration.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import { dueOf } from "../../../select/keys.ts";
+import type { Meta, Settings } from "../../../select/types.ts";
+import { countedTime } from "../counted-time.ts";
+import { Engine, settings, settled } from "../engine.ts";
+import { Mesh } from "../mesh.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["performance", "setTimeout", "clearTimeout"] });

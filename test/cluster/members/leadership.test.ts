@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { LeadershipWatch } from "../../../cluster/members/leadership.js";
-import { systemTime } from "../../../cluster/environment.js";
-import type { Message } from "../../../raft/types.js";
-import { appendEntries, heartbeat, heartbeatResponse } from "../../raft/messages.js";
+import { LeadershipWatch } from "../../../cluster/members/leadership.ts";
+import { systemTime } from "../../../cluster/environment.ts";
+import type { Message } from "../../../raft/types.ts";
+import { appendEntries, heartbeat, heartbeatResponse } from "../../raft/messages.ts";
 
 /** n1, which follows `raft.leader`, by a clock that the test moves. */
 function follow() {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Learners } from "../../../cluster/members/learners.js";
-import type { RaftStatus } from "../../../raft/types.js";
+import { Learners } from "../../../cluster/members/learners.ts";
+import type { RaftStatus } from "../../../raft/types.ts";
 
 /** A leader that commits ten entries in each step of 100 ms, and a learner that is `lag` entries behind. */
 function promotedAfter(lagAt: (ms: number) => number): number | undefined {

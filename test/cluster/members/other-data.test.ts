@@ -3,11 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { Instances } from "../../../cluster/disk/instances.js";
-import { Refusals } from "../../../cluster/disk/refusals.js";
-import { Founding } from "../../../cluster/members/founding.js";
-import { responseMsMax, OtherData } from "../../../cluster/members/other-data.js";
-import type { Message } from "../../../raft/types.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
+import { Refusals } from "../../../cluster/disk/refusals.ts";
+import { Founding } from "../../../cluster/members/founding.ts";
+import { responseMsMax, OtherData } from "../../../cluster/members/other-data.ts";
+import type { Message } from "../../../raft/types.ts";
 
 const memberOf = (id: string) => ({ id, voter: id !== "learner", peer: `${id}:1`, api: `http://${id}` });
 

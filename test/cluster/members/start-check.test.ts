@@ -2,8 +2,8 @@
  * What a node says when it starts with other `--members` than its directory knows.
  */
 import { expect, test } from "vitest";
-import { contradictionOf } from "../../../cluster/members/start-check.js";
-import type { Address } from "../../../raft/types.js";
+import { contradictionOf } from "../../../cluster/members/start-check.ts";
+import type { Address } from "../../../raft/types.ts";
 
 const at = (id: string, port = 7000): Address => ({ id, peer: `${id}.internal:${port}`, api: `http://${id}.internal` });
 

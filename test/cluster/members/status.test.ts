@@ -1,11 +1,11 @@
 import { beforeEach, expect, it } from "vitest";
-import { Instances } from "../../../cluster/disk/instances.js";
-import { Refusals } from "../../../cluster/disk/refusals.js";
-import { OtherData } from "../../../cluster/members/other-data.js";
-import { Health } from "../../../cluster/health/health.js";
-import { StatusBoard, type OwnStatus } from "../../../cluster/members/status-board.js";
-import { ManualTime } from "../manual-time.js";
-import type { Frame, NodeStatus } from "../../../cluster/links.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
+import { Refusals } from "../../../cluster/disk/refusals.ts";
+import { OtherData } from "../../../cluster/members/other-data.ts";
+import { Health } from "../../../cluster/health/health.ts";
+import { StatusBoard, type OwnStatus } from "../../../cluster/members/status-board.ts";
+import { ManualTime } from "../manual-time.ts";
+import type { Frame, NodeStatus } from "../../../cluster/links.ts";
 
 const startMs = 1_000_000;
 

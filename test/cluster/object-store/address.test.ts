@@ -2,8 +2,8 @@
  * URLs of stores, and the URLs of requests that follow from them. Nothing is sent.
  */
 import { expect, test } from "vitest";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { parseAddress, requestUrl } from "../../../cluster/object-store/s3/address.js";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { parseAddress, requestUrl } from "../../../cluster/object-store/s3/address.ts";
 
 const minio = { AWS_ENDPOINT_URL: "http://minio:9000" };
 

@@ -5,13 +5,13 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { describe, expect, test } from "vitest";
-import { parseAddress } from "../../../cluster/object-store/s3/address.js";
-import { openBucket } from "../../../cluster/object-store/s3/bucket.js";
-import type { Limits } from "../../../cluster/object-store/s3/caller.js";
-import { retryLimits } from "../../../cluster/object-store/retries.js";
-import { transfer } from "../../../cluster/object-store/transfer.js";
-import { bytesOf, keysIn, uploadOf } from "./contract.js";
-import { respond, refusal, serve, stored, type Script } from "./scripted.js";
+import { parseAddress } from "../../../cluster/object-store/s3/address.ts";
+import { openBucket } from "../../../cluster/object-store/s3/bucket.ts";
+import type { Limits } from "../../../cluster/object-store/s3/caller.ts";
+import { retryLimits } from "../../../cluster/object-store/retries.ts";
+import { transfer } from "../../../cluster/object-store/transfer.ts";
+import { bytesOf, keysIn, uploadOf } from "./contract.ts";
+import { respond, refusal, serve, stored, type Script } from "./scripted.ts";
 
 const keys = {
   AWS_ACCESS_KEY_ID: "KEY",

@@ -5,7 +5,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import type { ListOptions, ObjectStore, Upload } from "../../../cluster/object-store/store.js";
+import type { ListOptions, ObjectStore, Upload } from "../../../cluster/object-store/store.ts";
 
 export const bytesOf = (text: string) => new TextEncoder().encode(text);
 

@@ -16,8 +16,8 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { openApart, openObjectStore } from "../../../cluster/object-store/open.js";
-import { bytesOf, keysIn, putAll, storeContract } from "./contract.js";
+import { openApart, openObjectStore } from "../../../cluster/object-store/open.ts";
+import { bytesOf, keysIn, putAll, storeContract } from "./contract.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-objects-"));
 afterAll(() => rmSync(dir, { recursive: true }));

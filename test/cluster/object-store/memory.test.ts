@@ -1,4 +1,4 @@
-import { openMemory } from "../../../cluster/object-store/memory.js";
-import { storeContract } from "./contract.js";
+import { openMemory } from "../../../cluster/object-store/memory.ts";
+import { storeContract } from "./contract.ts";
 
 storeContract(openMemory, 60);

@@ -8,12 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
-import { parseAddress } from "../../../cluster/object-store/s3/address.js";
-import { openBucket } from "../../../cluster/object-store/s3/bucket.js";
-import type { Limits } from "../../../cluster/object-store/s3/caller.js";
-import { waitFor } from "../../e2e/harness.js";
-import { bytesOf } from "./contract.js";
-import { respond, refusal, serve, stored, type Script } from "./scripted.js";
+import { parseAddress } from "../../../cluster/object-store/s3/address.ts";
+import { openBucket } from "../../../cluster/object-store/s3/bucket.ts";
+import type { Limits } from "../../../cluster/object-store/s3/caller.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { bytesOf } from "./contract.ts";
+import { respond, refusal, serve, stored, type Script } from "./scripted.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-roles-"));
 afterAll(() => rmSync(dir, { recursive: true }));

@@ -3,12 +3,12 @@
  */
 import { Readable } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { parseAddress } from "../../../cluster/object-store/s3/address.js";
-import { openBucket } from "../../../cluster/object-store/s3/bucket.js";
-import { HangError } from "../../../cluster/object-store/store.js";
-import { watchStore } from "../../../cluster/object-store/watch.js";
-import { bytesOf, uploadOf } from "./contract.js";
-import { refusal, serve, stored, type Script } from "./scripted.js";
+import { parseAddress } from "../../../cluster/object-store/s3/address.ts";
+import { openBucket } from "../../../cluster/object-store/s3/bucket.ts";
+import { HangError } from "../../../cluster/object-store/store.ts";
+import { watchStore } from "../../../cluster/object-store/watch.ts";
+import { bytesOf, uploadOf } from "./contract.ts";
+import { refusal, serve, stored, type Script } from "./scripted.ts";
 
 const env = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
 const silent: Script = () => undefined;

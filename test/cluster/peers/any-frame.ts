@@ -1,7 +1,7 @@
 /** Generates frames of all kinds, for property tests. */
 import * as fc from "fast-check";
-import type { Frame } from "../../../cluster/links.js";
-import { alarmKinds } from "../../../cluster/links.js";
+import type { Frame } from "../../../cluster/links.ts";
+import { alarmKinds } from "../../../cluster/links.ts";
 
 const id = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 const uint = fc.oneof(fc.nat(300), fc.maxSafeNat());

@@ -1,8 +1,8 @@
 /** The rule for who may connect. Real nodes, the network in memory and the simulator share it. */
 import { describe, expect, test } from "vitest";
-import { Instances } from "../../../cluster/disk/instances.js";
-import type { ClusterMark } from "../../../cluster/links.js";
-import { ConnectionRule, type Greeting, type Refusal } from "../../../cluster/peers/connection-rule.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
+import type { ClusterMark } from "../../../cluster/links.ts";
+import { ConnectionRule, type Greeting, type Refusal } from "../../../cluster/peers/connection-rule.ts";
 
 const own = { founders: "abc", seed: "" };
 

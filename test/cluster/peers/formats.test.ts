@@ -1,8 +1,8 @@
 /** The bytes of the frames `status` and `pulses` in the formats that the handshake announces. */
 import { expect, test } from "vitest";
-import type { Frame } from "../../../cluster/links.js";
-import { decodeFrame } from "../../../cluster/peers/frame-decoder.js";
-import { checksumBytes, encodeFrame, lengthBytes } from "../../../cluster/peers/frame-encoder.js";
+import type { Frame } from "../../../cluster/links.ts";
+import { decodeFrame } from "../../../cluster/peers/frame-decoder.ts";
+import { checksumBytes, encodeFrame, lengthBytes } from "../../../cluster/peers/frame-encoder.ts";
 
 const frame: Frame = {
   kind: "status",

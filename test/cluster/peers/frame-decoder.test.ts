@@ -1,8 +1,8 @@
 /** Frames that no correct member sends. Most are correct frames with one change. */
 import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";
-import { decodeFrame } from "../../../cluster/peers/frame-decoder.js";
-import { FrameError } from "../../../cluster/peers/msgpack-reader.js";
+import { decodeFrame } from "../../../cluster/peers/frame-decoder.ts";
+import { FrameError } from "../../../cluster/peers/msgpack-reader.ts";
 
 const packr = new Packr({ useRecords: false });
 const raw = (header: unknown, blob = Buffer.alloc(0), headerLength?: number): Buffer => {

@@ -1,8 +1,8 @@
 /** Connects to a peer port with a greeting that a test can change. */
 import { connect, type Socket } from "node:net";
 import { expect } from "vitest";
-import { greetingSum } from "../../../cluster/peers/handshake.js";
-import { onCleanUp } from "../cleanup.js";
+import { greetingSum } from "../../../cluster/peers/handshake.ts";
+import { onCleanUp } from "../cleanup.ts";
 
 export const hello = (change: Record<string, string | undefined> = {}): Record<string, string | undefined> => ({
   connection: "Upgrade",

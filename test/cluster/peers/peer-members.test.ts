@@ -1,10 +1,10 @@
 /** Which nodes may connect: members that change, guests, and banned nodes. */
 import { afterEach, describe, expect, it } from "vitest";
-import { Instances } from "../../../cluster/disk/instances.js";
-import { cleanUp, onCleanUp } from "../cleanup.js";
-import { dial, exchange, head, hello } from "./peer-dialer.js";
-import { all, cluster, contexts, heartbeat, instanceOf, isUp, open, tlsWith, type Witness } from "./peer-witness.js";
-import { Relay } from "./relay.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
+import { cleanUp, onCleanUp } from "../cleanup.ts";
+import { dial, exchange, head, hello } from "./peer-dialer.ts";
+import { all, cluster, contexts, heartbeat, instanceOf, isUp, open, tlsWith, type Witness } from "./peer-witness.ts";
+import { Relay } from "./relay.ts";
 
 afterEach(cleanUp);
 

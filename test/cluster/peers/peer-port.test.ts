@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { createServer, type AddressInfo } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
-import { encodeFrame } from "../../../cluster/peers/frame-encoder.js";
-import { cleanUp, onCleanUp } from "../cleanup.js";
-import { closed, dial, exchange, head, hello } from "./peer-dialer.js";
-import { contexts, forward, heartbeat, open } from "./peer-witness.js";
-import type { Frame } from "../../../cluster/links.js";
+import { encodeFrame } from "../../../cluster/peers/frame-encoder.ts";
+import { cleanUp, onCleanUp } from "../cleanup.ts";
+import { closed, dial, exchange, head, hello } from "./peer-dialer.ts";
+import { contexts, forward, heartbeat, open } from "./peer-witness.ts";
+import type { Frame } from "../../../cluster/links.ts";
 
 afterEach(cleanUp);
 

@@ -1,9 +1,9 @@
 /** Streams between members over real sockets: backpressure, the same checks as for links, and broken connections. */
 import { afterEach, describe, expect, it } from "vitest";
-import { PullError } from "../../../cluster/peers/pull.js";
-import { cleanUp } from "../cleanup.js";
-import { closed, exchange, head, hello } from "./peer-dialer.js";
-import { all, cluster, contexts, heartbeat, open, tlsWith, type Witness } from "./peer-witness.js";
+import { PullError } from "../../../cluster/peers/pull.ts";
+import { cleanUp } from "../cleanup.ts";
+import { closed, exchange, head, hello } from "./peer-dialer.ts";
+import { all, cluster, contexts, heartbeat, open, tlsWith, type Witness } from "./peer-witness.ts";
 
 afterEach(cleanUp);
 

@@ -2,11 +2,11 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
-import { parsePeerKeys } from "../../../cluster/peers/keys.js";
-import { cleanUp, onCleanUp } from "../cleanup.js";
-import { closed, exchange, head, hello } from "./peer-dialer.js";
-import { all, cluster, isUp, keysOf, open, tlsWith, type Witness } from "./peer-witness.js";
-import { Relay } from "./relay.js";
+import { parsePeerKeys } from "../../../cluster/peers/keys.ts";
+import { cleanUp, onCleanUp } from "../cleanup.ts";
+import { closed, exchange, head, hello } from "./peer-dialer.ts";
+import { all, cluster, isUp, keysOf, open, tlsWith, type Witness } from "./peer-witness.ts";
+import { Relay } from "./relay.ts";
 
 afterEach(cleanUp);
 

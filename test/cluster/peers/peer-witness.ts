@@ -1,13 +1,13 @@
 /** Nodes with real peer links, which record all frames and events. Each node of a cluster is behind a relay. */
-import { Instances } from "../../../cluster/disk/instances.js";
-import type { PeerEvent } from "../../../cluster/peers/events.js";
-import { parsePeerKeys, PeerKeys } from "../../../cluster/peers/keys.js";
-import { openPeers, type OpenPeers, type PeersOptions } from "../../../cluster/peers/mesh.js";
-import type { PeerTls } from "../../../cluster/peers/tls.js";
-import { onCleanUp } from "../cleanup.js";
-import { Relay } from "./relay.js";
-import type { Address } from "../../../raft/types.js";
-import type { Frame } from "../../../cluster/links.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
+import type { PeerEvent } from "../../../cluster/peers/events.ts";
+import { parsePeerKeys, PeerKeys } from "../../../cluster/peers/keys.ts";
+import { openPeers, type OpenPeers, type PeersOptions } from "../../../cluster/peers/mesh.ts";
+import type { PeerTls } from "../../../cluster/peers/tls.ts";
+import { onCleanUp } from "../cleanup.ts";
+import { Relay } from "./relay.ts";
+import type { Address } from "../../../raft/types.ts";
+import type { Frame } from "../../../cluster/links.ts";
 
 /** Fast enough for a test, slow enough for a busy machine. */
 export const timing = { pingMs: 100, handshakeMs: 2000, backoffMs: { first: 5, max: 20 } };

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { admits, isHousekeeping } from "../../../cluster/requests/alarm-gate.js";
-import type { Command } from "../../../select/command.js";
-import { settings } from "../engine.js";
-import { type Restriction } from "../../../cluster/links.js";
+import { admits, isHousekeeping } from "../../../cluster/requests/alarm-gate.ts";
+import type { Command } from "../../../select/command.ts";
+import { settings } from "../engine.ts";
+import { type Restriction } from "../../../cluster/links.ts";
 
 const ref = { node: "n1", epoch: 1, seq: 1 };
 const put = { kind: "put", id: "a", digest: "d", selects: [] } as const;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Feed } from "../../../cluster/requests/feed.js";
-import type { SlctError } from "../../../protocol/errors.js";
-import type { State } from "../../../select/types.js";
-import { countedTime } from "../counted-time.js";
-import { settled } from "../engine.js";
+import { Feed } from "../../../cluster/requests/feed.ts";
+import type { SlctError } from "../../../protocol/errors.ts";
+import type { State } from "../../../select/types.ts";
+import { countedTime } from "../counted-time.ts";
+import { settled } from "../engine.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

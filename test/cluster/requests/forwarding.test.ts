@@ -1,8 +1,8 @@
 /** Proposals that are forwarded to the leader, with real Raft cores. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { SlctError } from "../../../protocol/errors.js";
-import { heldTicks } from "./intake-fixture.js";
-import { Mesh, timeoutMs } from "../mesh.js";
+import type { SlctError } from "../../../protocol/errors.ts";
+import { heldTicks } from "./intake-fixture.ts";
+import { Mesh, timeoutMs } from "../mesh.ts";
 
 const codeOf = (promise: Promise<unknown>) =>
   promise.then(

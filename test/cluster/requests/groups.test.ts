@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { groupMax, Groups } from "../../../cluster/requests/groups.js";
-import { Proposals } from "../../../cluster/requests/proposals.js";
-import { decodeEntry } from "../../../cluster/codec.js";
-import type { SlctError } from "../../../protocol/errors.js";
-import { countOf, type Command } from "../../../select/command.js";
+import { groupMax, Groups } from "../../../cluster/requests/groups.ts";
+import { Proposals } from "../../../cluster/requests/proposals.ts";
+import { decodeEntry } from "../../../cluster/codec.ts";
+import type { SlctError } from "../../../protocol/errors.ts";
+import { countOf, type Command } from "../../../select/command.ts";
 
 const led = { leader: "n2", term: 1, hopeless: false };
 const make: Command = { kind: "make", chan: "a", buffer: 0 };

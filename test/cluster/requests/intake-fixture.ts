@@ -1,13 +1,13 @@
 /** The intake of a cluster of one node. */
 import { expect } from "vitest";
-import { configurationOf } from "../../raft/messages.js";
-import { Intake } from "../../../cluster/requests/intake.js";
-import { MemoryLog } from "../../../raft/memory-log.js";
-import { Raft } from "../../../raft/raft.js";
-import { decodeEntry, encodeEntry } from "../../../cluster/codec.js";
-import { named, nameOf } from "../mesh.js";
-import type { Forward, Refused } from "../../../cluster/links.js";
-import { type Limit } from "../../../cluster/links.js";
+import { configurationOf } from "../../raft/messages.ts";
+import { Intake } from "../../../cluster/requests/intake.ts";
+import { MemoryLog } from "../../../raft/memory-log.ts";
+import { Raft } from "../../../raft/raft.ts";
+import { decodeEntry, encodeEntry } from "../../../cluster/codec.ts";
+import { named, nameOf } from "../mesh.ts";
+import type { Forward, Refused } from "../../../cluster/links.ts";
+import { type Limit } from "../../../cluster/links.ts";
 
 /** The cluster commits everything that its intake accepts. */
 export function open({ uncommittedBytesMax = 1 << 20 } = {}) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { forward, heldTicks, open } from "./intake-fixture.js";
+import { forward, heldTicks, open } from "./intake-fixture.ts";
 
 describe("while the records are behind", () => {
   it("holds proposals, and accepts them in order when the records have caught up", () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { encodeEntry } from "../../../cluster/codec.js";
-import { forward, heldTicks, open } from "./intake-fixture.js";
-import { Mesh } from "../mesh.js";
-import type { Forward } from "../../../cluster/links.js";
+import { encodeEntry } from "../../../cluster/codec.ts";
+import { forward, heldTicks, open } from "./intake-fixture.ts";
+import { Mesh } from "../mesh.ts";
+import type { Forward } from "../../../cluster/links.ts";
 
 const ordinary = (seq: number): Forward => ({
   seq,

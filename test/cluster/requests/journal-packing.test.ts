@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { readJournal } from "../../../cluster/requests/queries.js";
-import type { Raw } from "../../../select/types.js";
-import { Engine } from "../engine.js";
+import { readJournal } from "../../../cluster/requests/queries.ts";
+import type { Raw } from "../../../select/types.ts";
+import { Engine } from "../engine.ts";
 
 const rawOf = (text: string) => Buffer.from(JSON.stringify(text));
 

@@ -1,9 +1,9 @@
 /** Commands that can wait in the engine, and the waits of one node. */
-import { Waits } from "../../../cluster/requests/waits.js";
-import type { Command } from "../../../select/command.js";
-import type { Ref } from "../../../select/types.js";
-import { countedTime } from "../counted-time.js";
-import { Engine } from "../engine.js";
+import { Waits } from "../../../cluster/requests/waits.ts";
+import type { Command } from "../../../select/command.ts";
+import type { Ref } from "../../../select/types.ts";
+import { countedTime } from "../counted-time.ts";
+import { Engine } from "../engine.ts";
 
 export const poll = (ref: Ref) =>
   ({ kind: "demand", for: "poll", prefix: "", max: 1, leaseMs: 30_000, park: true, ref }) as const;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Proposals, type Leadership } from "../../../cluster/requests/proposals.js";
-import type { Committed } from "../../../cluster/node.js";
-import type { SlctError } from "../../../protocol/errors.js";
-import { named, timeoutMs } from "../mesh.js";
-import type { Forward } from "../../../cluster/links.js";
+import { Proposals, type Leadership } from "../../../cluster/requests/proposals.ts";
+import type { Committed } from "../../../cluster/node.ts";
+import type { SlctError } from "../../../protocol/errors.ts";
+import { named, timeoutMs } from "../mesh.ts";
+import type { Forward } from "../../../cluster/links.ts";
 
 const codeOf = (promise: Promise<unknown>) =>
   promise.then(

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Reads } from "../../../cluster/requests/reads.js";
-import type { Leadership } from "../../../cluster/requests/proposals.js";
-import type { SlctError } from "../../../protocol/errors.js";
-import { settled } from "../engine.js";
-import { Mesh, timeoutMs } from "../mesh.js";
+import { Reads } from "../../../cluster/requests/reads.ts";
+import type { Leadership } from "../../../cluster/requests/proposals.ts";
+import type { SlctError } from "../../../protocol/errors.ts";
+import { settled } from "../engine.ts";
+import { Mesh, timeoutMs } from "../mesh.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["performance"] });

@@ -1,11 +1,11 @@
 /** A `PUT ?wait` with a Request-Id is handed its state, and its client is no longer at that node. */
 import { setImmediate as settled } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import { keys } from "../../../select/keys.js";
-import type { Ref } from "../../../select/types.js";
-import { Engine } from "../engine.js";
-import { createAndWait, openWaits, select } from "./parked.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Ref } from "../../../select/types.ts";
+import { Engine } from "../engine.ts";
+import { createAndWait, openWaits, select } from "./parked.ts";
 
 const put = (ref: Ref) => ({ ...createAndWait("a", ref), requestId: "r" });
 

@@ -1,15 +1,15 @@
 /** Workers and queues as a node sees them, from the entries of the real engine. */
 import { describe, expect, test } from "vitest";
-import { Inspector } from "../../../cluster/requests/inspection/inspector.js";
-import { listedMax } from "../../../cluster/requests/inspection/roster.js";
-import { countTypes, typeRowsMax } from "../../../cluster/requests/search.js";
-import { systemTime } from "../../../cluster/environment.js";
-import type { QueuesOut, WorkersOut } from "../../../protocol/http/runs.js";
-import type { Command, CommandOf } from "../../../select/command.js";
-import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../cluster/inspect/workers.js";
-import { keys } from "../../../select/keys.js";
-import type { State } from "../../../select/types.js";
-import { Engine } from "../engine.js";
+import { Inspector } from "../../../cluster/requests/inspection/inspector.ts";
+import { listedMax } from "../../../cluster/requests/inspection/roster.ts";
+import { countTypes, typeRowsMax } from "../../../cluster/requests/search.ts";
+import { systemTime } from "../../../cluster/environment.ts";
+import type { QueuesOut, WorkersOut } from "../../../protocol/http/runs.ts";
+import type { Command, CommandOf } from "../../../select/command.ts";
+import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../cluster/inspect/workers.ts";
+import { keys } from "../../../select/keys.ts";
+import type { State } from "../../../select/types.ts";
+import { Engine } from "../engine.ts";
 
 class World {
   readonly engine = new Engine();

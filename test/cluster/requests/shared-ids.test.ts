@@ -2,9 +2,9 @@
  * Under which route a plain request of a token looks for its first attempt, while some nodes do not know the names of tokens.
  */
 import { beforeEach, expect, test } from "vitest";
-import { SharedIds } from "../../../cluster/requests/shared-ids.js";
-import type { CaseSpec } from "../../../select/types.js";
-import { openLocalNode, type LocalNode } from "../../api/local-node.js";
+import { SharedIds } from "../../../cluster/requests/shared-ids.ts";
+import type { CaseSpec } from "../../../select/types.ts";
+import { openLocalNode, type LocalNode } from "../../api/local-node.ts";
 
 let node: LocalNode;
 let ids: SharedIds;

@@ -1,11 +1,11 @@
 /** The timers of a leader with the real engine. Submitted commands are applied at the time of the fake clock. */
 import { expect } from "vitest";
-import { Timers } from "../../../cluster/requests/deadlines/timers.js";
-import { keys } from "../../../select/keys.js";
-import type { Command } from "../../../select/command.js";
-import type { State } from "../../../select/types.js";
-import { countedTime } from "../counted-time.js";
-import { Engine } from "../engine.js";
+import { Timers } from "../../../cluster/requests/deadlines/timers.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Command } from "../../../select/command.ts";
+import type { State } from "../../../select/types.ts";
+import { countedTime } from "../counted-time.ts";
+import { Engine } from "../engine.ts";
 
 export const startMs = 1_000_000;
 

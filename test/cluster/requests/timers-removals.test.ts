@@ -3,10 +3,10 @@
  * thousands of removals before a timer, but the timer must not wait for them.
  */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import { keys } from "../../../select/keys.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import { open, sleeper, startMs } from "./timers-fixture.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import { open, sleeper, startMs } from "./timers-fixture.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate", "Date"], now: startMs });

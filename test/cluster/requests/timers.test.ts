@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import { dueOf, keys } from "../../../select/keys.js";
-import type { Engine } from "../engine.js";
-import { open, sleeper, startMs } from "./timers-fixture.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { dueOf, keys } from "../../../select/keys.ts";
+import type { Engine } from "../engine.ts";
+import { open, sleeper, startMs } from "./timers-fixture.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate", "Date"], now: startMs });

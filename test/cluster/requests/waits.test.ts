@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SlctError } from "../../../protocol/errors.js";
-import { keys } from "../../../select/keys.js";
-import type { Command } from "../../../select/command.js";
-import type { Committed, Waitable } from "../../../cluster/node.js";
-import type { Ref, State } from "../../../select/types.js";
-import { Engine, settled } from "../engine.js";
-import { create, createAndWait, openWaits, poll, select } from "./parked.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Command } from "../../../select/command.ts";
+import type { Committed, Waitable } from "../../../cluster/node.ts";
+import type { Ref, State } from "../../../select/types.ts";
+import { Engine, settled } from "../engine.ts";
+import { create, createAndWait, openWaits, poll, select } from "./parked.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

@@ -1,11 +1,11 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/deadlines/worker-heartbeats.js";
-import { SlctError } from "../../../protocol/errors.js";
-import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.js";
-import { keys } from "../../../select/keys.js";
-import type { State } from "../../../select/types.js";
-import { Engine } from "../engine.js";
+import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/deadlines/worker-heartbeats.ts";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.ts";
+import { keys } from "../../../select/keys.ts";
+import type { State } from "../../../select/types.ts";
+import { Engine } from "../engine.ts";
 
 const w: WorkerHeartbeat = { worker: "w", prefixes: [""] };
 const [ofA, ofB] = [

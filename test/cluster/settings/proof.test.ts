@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { openMemory } from "../../../cluster/object-store/memory.js";
-import { Proof } from "../../../cluster/settings/proof.js";
+import { openMemory } from "../../../cluster/object-store/memory.ts";
+import { Proof } from "../../../cluster/settings/proof.ts";
 
 test.for([
   { isAlone: false, ageMs: 0, waits: true },

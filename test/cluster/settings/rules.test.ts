@@ -1,9 +1,9 @@
 /** When the flags of a node count, and how they differ from the settings of its cluster. */
 import { expect, test } from "vitest";
-import { claimsOf, differencesOf, withFormer } from "../../../cluster/settings/rules.js";
-import type { Settings } from "../../../select/types.js";
-import { parseConfig } from "../../../src/node/config/config.js";
-import { settings as engineSettings, TestEngine } from "../../select/engine-fixture.js";
+import { claimsOf, differencesOf, withFormer } from "../../../cluster/settings/rules.ts";
+import type { Settings } from "../../../select/types.ts";
+import { parseConfig } from "../../../src/node/config/config.ts";
+import { settings as engineSettings, TestEngine } from "../../select/engine-fixture.ts";
 
 const dayMs = 86_400_000;
 const required = "--id n1 --cluster-id c --data-dir /data --callback-slots 0";

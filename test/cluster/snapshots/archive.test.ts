@@ -2,13 +2,13 @@
  * An archive is read back as it was written, in pieces of any size. All other bytes are an error.
  */
 import { expect, test } from "vitest";
-import { ArchiveError, type ArchivePart } from "../../../cluster/snapshots/archive-format.js";
-import { readArchive, writeArchive } from "../../../cluster/snapshots/archive.js";
-import { encodeRecord } from "../../../cluster/store/record.js";
-import { Random } from "../../../tools/random.js";
-import { readViewOf } from "./read-view.js";
-import type { ReadView } from "../../../cluster/storage.js";
-import { compareKeys } from "../../../select/keys.js";
+import { ArchiveError, type ArchivePart } from "../../../cluster/snapshots/archive-format.ts";
+import { readArchive, writeArchive } from "../../../cluster/snapshots/archive.ts";
+import { encodeRecord } from "../../../cluster/store/record.ts";
+import { Random } from "../../../tools/random.ts";
+import { readViewOf } from "./read-view.ts";
+import type { ReadView } from "../../../cluster/storage.ts";
+import { compareKeys } from "../../../select/keys.ts";
 
 const header = { clusterId: "c1", nowMs: 1_763_000_000_123.5, configuration: Buffer.from("members"), version: 2 };
 

@@ -9,9 +9,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { pipeline } from "node:stream/promises";
-import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.js";
-import { addressOf, openMember, type LocalNode } from "../local-member.js";
-import { Network } from "../network.js";
+import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.ts";
+import { addressOf, openMember, type LocalNode } from "../local-member.ts";
+import { Network } from "../network.ts";
 
 const states = Number(process.argv[2] ?? 200_000);
 const dataBytes = 200;

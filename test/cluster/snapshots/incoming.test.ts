@@ -7,13 +7,13 @@ import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from "node:fs/pro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { LevelIncoming } from "../../../cluster/snapshots/incoming.js";
-import { LevelRecords } from "../../../cluster/store/level-records.js";
-import { LevelStore } from "../../../cluster/store/level-store.js";
-import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
-import { Random } from "../../../tools/random.js";
-import { compareKeys } from "../../../select/keys.js";
-import type { StoredPair } from "../../../cluster/store/record.js";
+import { LevelIncoming } from "../../../cluster/snapshots/incoming.ts";
+import { LevelRecords } from "../../../cluster/store/level-records.ts";
+import { LevelStore } from "../../../cluster/store/level-store.ts";
+import { encodeRecord, StateHash } from "../../../cluster/store/record.ts";
+import { Random } from "../../../tools/random.ts";
+import { compareKeys } from "../../../select/keys.ts";
+import type { StoredPair } from "../../../cluster/store/record.ts";
 
 let dir: string;
 beforeEach(async () => {

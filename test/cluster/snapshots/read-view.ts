@@ -1,9 +1,9 @@
 /**
  * A read view of records that are in memory.
  */
-import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
-import type { ReadView } from "../../../cluster/storage.js";
-import { compareKeys } from "../../../select/keys.js";
+import { encodeRecord, StateHash } from "../../../cluster/store/record.ts";
+import type { ReadView } from "../../../cluster/storage.ts";
+import { compareKeys } from "../../../select/keys.ts";
 
 export function readViewOf(
   values: ReadonlyMap<string, unknown>,

@@ -6,12 +6,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
-import { systemEnvironment, systemTime, type Environment } from "../../../cluster/environment.js";
-import type { NodeConfig } from "../../../cluster/config.js";
-import type { RestartingNode } from "../../../cluster/restarting-node.js";
-import type { Command } from "../../../select/command.js";
-import { openMember, type LocalMember } from "../local-member.js";
-import { Network } from "../network.js";
+import { systemEnvironment, systemTime, type Environment } from "../../../cluster/environment.ts";
+import type { NodeConfig } from "../../../cluster/config.ts";
+import type { RestartingNode } from "../../../cluster/restarting-node.ts";
+import type { Command } from "../../../select/command.ts";
+import { openMember, type LocalMember } from "../local-member.ts";
+import { Network } from "../network.ts";
 
 /** A line of a node's log. */
 export interface LogLine {

@@ -2,13 +2,13 @@
  * The sending side of a snapshot: how long it waits for what.
  */
 import { expect, test } from "vitest";
-import { SnapshotSource } from "../../../cluster/snapshots/source.js";
-import { cutIndex } from "../../../cluster/snapshots/kept-log.js";
-import type { SnapshotNotice } from "../../../cluster/links.js";
-import type { RaftStatus } from "../../../raft/types.js";
-import type { ReadView } from "../../../cluster/storage.js";
-import { ManualTime } from "../manual-time.js";
-import { readViewOf } from "./read-view.js";
+import { SnapshotSource } from "../../../cluster/snapshots/source.ts";
+import { cutIndex } from "../../../cluster/snapshots/kept-log.ts";
+import type { SnapshotNotice } from "../../../cluster/links.ts";
+import type { RaftStatus } from "../../../raft/types.ts";
+import type { ReadView } from "../../../cluster/storage.ts";
+import { ManualTime } from "../manual-time.ts";
+import { readViewOf } from "./read-view.ts";
 
 const minuteMs = 60_000;
 const view = readViewOf(new Map([["k", 1]]), { index: 7, term: 3 });

@@ -7,10 +7,10 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { LevelRecords } from "../../../cluster/store/level-records.js";
-import { LevelStore } from "../../../cluster/store/level-store.js";
-import { encodeRecord } from "../../../cluster/store/record.js";
-import { Random } from "../../../tools/random.js";
+import { LevelRecords } from "../../../cluster/store/level-records.ts";
+import { LevelStore } from "../../../cluster/store/level-store.ts";
+import { encodeRecord } from "../../../cluster/store/record.ts";
+import { Random } from "../../../tools/random.ts";
 
 let root: string;
 beforeEach(async () => {

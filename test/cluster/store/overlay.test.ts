@@ -2,8 +2,8 @@
  * Pages of an overlay that changes between them.
  */
 import { expect, test } from "vitest";
-import { Overlay } from "../../../cluster/store/overlay.js";
-import { compareKeys, keys } from "../../../select/keys.js";
+import { Overlay } from "../../../cluster/store/overlay.ts";
+import { compareKeys, keys } from "../../../select/keys.ts";
 
 test("pages show old and new keys in order, with deletions", () => {
   const overlay = new Overlay(() => undefined);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ReadWriteLock } from "../../../cluster/store/read-write-lock.js";
+import { ReadWriteLock } from "../../../cluster/store/read-write-lock.ts";
 
 /** A lock, and named uses of it that last until `end` is called. `inside`: those that have the lock. */
 function open() {

@@ -4,15 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import { Claim } from "../../../cluster/backup/claim.js";
-import { BackupFolder } from "../../../cluster/backup/folder.js";
-import { Presence } from "../../../cluster/backup/presence.js";
-import { parsePeerKeys } from "../../../cluster/peers/keys.js";
-import { readAttached } from "../../../cluster/snapshots/attached-values.js";
-import { copiesSource } from "../../../cluster/values/copies.js";
-import { copyValue } from "../../../cluster/values/sources.js";
-import { openMemory } from "../../../cluster/object-store/memory.js";
-import { parseKey, type Key } from "../../../protocol/large-values.js";
+import { Claim } from "../../../cluster/backup/claim.ts";
+import { BackupFolder } from "../../../cluster/backup/folder.ts";
+import { Presence } from "../../../cluster/backup/presence.ts";
+import { parsePeerKeys } from "../../../cluster/peers/keys.ts";
+import { readAttached } from "../../../cluster/snapshots/attached-values.ts";
+import { copiesSource } from "../../../cluster/values/copies.ts";
+import { copyValue } from "../../../cluster/values/sources.ts";
+import { openMemory } from "../../../cluster/object-store/memory.ts";
+import { parseKey, type Key } from "../../../protocol/large-values.ts";
 
 const { backupKey, copied, attached, file, objects } = JSON.parse(
   readFileSync(new URL("backup-format-1.json", import.meta.url), "utf8"),

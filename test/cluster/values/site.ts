@@ -6,12 +6,12 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { expect } from "vitest";
-import { objectName } from "../../../cluster/values/names.js";
-import { openValueStore } from "../../../cluster/values/value-store.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import { parseKey, type Key } from "../../../protocol/large-values.js";
-import { Site, type Start } from "../backup/site.js";
+import { objectName } from "../../../cluster/values/names.ts";
+import { openValueStore } from "../../../cluster/values/value-store.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import { parseKey, type Key } from "../../../protocol/large-values.ts";
+import { Site, type Start } from "../backup/site.ts";
 
 export const minuteMs = 60_000;
 export const keepMs = 10 * minuteMs;

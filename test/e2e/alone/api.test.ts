@@ -3,9 +3,9 @@
  * respond like the leader, and each node must know what the others have acknowledged.
  */
 import { afterAll, beforeAll } from "vitest";
-import { aimAt } from "../../api/behaviour/client.js";
-import { ProcessCluster } from "../harness.js";
-import "../../api/behaviour/suites.js";
+import { aimAt } from "../../api/behaviour/client.ts";
+import { ProcessCluster } from "../harness.ts";
+import "../../api/behaviour/suites.ts";
 
 /** Low limits, so that the suites reach the last attempt and the request timeout within seconds. */
 const attemptsMax = 3;

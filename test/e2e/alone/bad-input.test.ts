@@ -3,19 +3,19 @@
  * cluster must be as before: the same processes, the same leader, and every node serves.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { Client, expectProblem, ready, unique } from "../../api/behaviour/client.js";
-import { badBodies, badCases, pollQueries, stateIds } from "../../api/rows/bad-requests.js";
-import { badTexts, badUtf8 } from "../../api/rows/bad-json.js";
-import { bodyRows } from "../../api/rows/bodies.js";
-import { connectionRows } from "../../api/rows/connections.js";
-import { headerRows } from "../../api/rows/headers.js";
-import { pathRows } from "../../api/rows/paths.js";
-import { rowsOf, type Row, type Service } from "../../api/rows/service.js";
-import { head } from "../../cluster/peers/peer-dialer.js";
-import { damaged, garbage, sendUntilClosed } from "../garbage.js";
-import { isAlive, ProcessCluster } from "../harness.js";
-import { agreedHash } from "../replicas.js";
-import { clusterFile, gauge, logged, residentMiB } from "../vitals.js";
+import { Client, expectProblem, ready, unique } from "../../api/behaviour/client.ts";
+import { badBodies, badCases, pollQueries, stateIds } from "../../api/rows/bad-requests.ts";
+import { badTexts, badUtf8 } from "../../api/rows/bad-json.ts";
+import { bodyRows } from "../../api/rows/bodies.ts";
+import { connectionRows } from "../../api/rows/connections.ts";
+import { headerRows } from "../../api/rows/headers.ts";
+import { pathRows } from "../../api/rows/paths.ts";
+import { rowsOf, type Row, type Service } from "../../api/rows/service.ts";
+import { head } from "../../cluster/peers/peer-dialer.ts";
+import { damaged, garbage, sendUntilClosed } from "../garbage.ts";
+import { isAlive, ProcessCluster } from "../harness.ts";
+import { agreedHash } from "../replicas.ts";
+import { clusterFile, gauge, logged, residentMiB } from "../vitals.ts";
 
 const limits = { bodyBytesMax: 256 * 1024, bodyBytesSoft: 5000 };
 const flags = [

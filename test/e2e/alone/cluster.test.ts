@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { startCluster } from "../../../scripts/cluster-child.js";
-import { isAlive, ProcessCluster, waitFor } from "../harness.js";
+import { startCluster } from "../../../scripts/cluster-child.ts";
+import { isAlive, ProcessCluster, waitFor } from "../harness.ts";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "../../..");

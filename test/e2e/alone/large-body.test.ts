@@ -1,6 +1,6 @@
 /** The options allow a very large body. Such a request is written or refused, and later writes work in both cases. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { ProcessCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.ts";
 
 const mebibyte = 1024 * 1024;
 

@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { Load } from "../load.js";
-import { agreedHash } from "../replicas.js";
-import { gauge } from "../vitals.js";
+import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { Load } from "../load.ts";
+import { agreedHash } from "../replicas.ts";
+import { gauge } from "../vitals.ts";
 
 const mainFile = join(import.meta.dirname, "../../../dist/src/main.js");
 /** During planned changes of the nodes, a failed write succeeds on retry within this time. */

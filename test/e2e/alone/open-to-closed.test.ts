@@ -4,14 +4,14 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { hashOf } from "../../../api/access/tokens.js";
-import { openCluster } from "../../../src/cli/local/cluster-file.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { cleanUp } from "../../cluster/cleanup.js";
-import { exchange, head, hello } from "../../cluster/peers/peer-dialer.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { Load } from "../load.js";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { openCluster } from "../../../src/cli/local/cluster-file.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { cleanUp } from "../../cluster/cleanup.ts";
+import { exchange, head, hello } from "../../cluster/peers/peer-dialer.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { Load } from "../load.ts";
 
 const ids = ["n1", "n2", "n3"];
 /** What a client sees of a node that has ended. It repeats the request at another node. */

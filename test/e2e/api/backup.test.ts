@@ -4,14 +4,14 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import type { ArchivePart } from "../../../cluster/snapshots/archive-format.js";
-import { readArchive } from "../../../cluster/snapshots/archive.js";
-import { backupsMax } from "../../../cluster/snapshots/backups.js";
-import { keys } from "../../../select/keys.js";
-import { Client, expectProblem } from "../../api/behaviour/client.js";
-import { startLocalServer } from "../../api/local-server.js";
-import type { LocalServer } from "../../api/local-server.js";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import type { ArchivePart } from "../../../cluster/snapshots/archive-format.ts";
+import { readArchive } from "../../../cluster/snapshots/archive.ts";
+import { backupsMax } from "../../../cluster/snapshots/backups.ts";
+import { keys } from "../../../select/keys.ts";
+import { Client, expectProblem } from "../../api/behaviour/client.ts";
+import { startLocalServer } from "../../api/local-server.ts";
+import type { LocalServer } from "../../api/local-server.ts";
 
 describe("a backup", () => {
   let server: LocalServer;

@@ -5,12 +5,12 @@ import { once } from "node:events";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { createClient } from "../../../sdk/client.js";
-import { workflow } from "../../../sdk/sdk.js";
-import { printed, useStage } from "../cli/stage.js";
-import { waitFor } from "../harness.js";
-import { linesIn } from "./lines.js";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { createClient } from "../../../sdk/client.ts";
+import { workflow } from "../../../sdk/sdk.ts";
+import { printed, useStage } from "../cli/stage.ts";
+import { waitFor } from "../harness.ts";
+import { linesIn } from "./lines.ts";
 
 const idsIn = async (folder: string) => (await linesIn(openObjectStore(`file:${folder}`, {}))).map(({ ID }) => ID);
 

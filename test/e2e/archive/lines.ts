@@ -2,9 +2,9 @@
  * Reads an archive of runs as another program would.
  */
 import { gunzipSync } from "node:zlib";
-import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import type { RunOut } from "../../../protocol/http/runs.js";
-import type { Timeline } from "../../../src/cli/runs/tree.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.ts";
+import type { RunOut } from "../../../protocol/http/runs.ts";
+import type { Timeline } from "../../../src/cli/runs/tree.ts";
 
 export type Line = Omit<RunOut, "Now"> & Timeline & { readonly Format: number; readonly Exact?: string };
 

@@ -3,11 +3,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
-import { billingWorkflows, ledger, shopWorkflows } from "../../../examples/cells/shop.js";
-import { createClient, worker, type Client, type Runnable } from "../../../sdk/sdk.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { run } from "../../deploy/files.js";
-import { startSingleNode } from "../single-node.js";
+import { billingWorkflows, ledger, shopWorkflows } from "../../../examples/cells/shop.ts";
+import { createClient, worker, type Client, type Runnable } from "../../../sdk/sdk.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { run } from "../../deploy/files.ts";
+import { startSingleNode } from "../single-node.ts";
 
 const orders = 20;
 const wait = "90s";

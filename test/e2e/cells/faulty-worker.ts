@@ -5,7 +5,7 @@
  */
 import { writeSync } from "node:fs";
 import { createClient, worker, type Interceptor } from "slct/sdk";
-import { billingWorkflows, shopWorkflows } from "../../../examples/cells/shop.js";
+import { billingWorkflows, shopWorkflows } from "../../../examples/cells/shop.ts";
 
 const [side, shopUrl = "", billingUrl = "", fatalStep] = process.argv.slice(2);
 const clientOf = (namespace: string, endpoints: string) =>

@@ -3,8 +3,8 @@
  * that is named until it gets a line.
  */
 import { once } from "node:events";
-import { worker } from "../../../sdk/sdk.js";
-import { gatedAgent } from "./gated.js";
+import { worker } from "../../../sdk/sdk.ts";
+import { gatedAgent } from "./gated.ts";
 
 const [endpoint = "", held] = process.argv.slice(2);
 const agent = gatedAgent(async (event) => {

@@ -3,9 +3,9 @@
  */
 import { once } from "node:events";
 import { wrapLanguageModel, type Tool } from "ai";
-import { supportAgent } from "../../../examples/support/agent.js";
-import { mockModel } from "../../../examples/support/mock.js";
-import { tools } from "../../../examples/support/tools.js";
+import { supportAgent } from "../../../examples/support/agent.ts";
+import { mockModel } from "../../../examples/support/mock.ts";
+import { tools } from "../../../examples/support/tools.ts";
 
 /** Gets `model`, each word, `aborted`, and the names of the tools. The agent goes on when it resolves. */
 export type Gate = (event: string) => Promise<void>;

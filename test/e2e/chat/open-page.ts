@@ -1,7 +1,7 @@
 /** What `useChat` is without React. */
 import { AbstractChat, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
 import type { ChatState, UIMessage } from "ai";
-import { DurableChatTransport, type DurableChatTransportOptions } from "../../../sdk/ai/chat.js";
+import { DurableChatTransport, type DurableChatTransportOptions } from "../../../sdk/ai/chat.ts";
 
 export class Chat extends AbstractChat<UIMessage> {}
 

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { onTestFinished } from "vitest";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { waitFor } from "../harness.js";
-import type { Event } from "./shop-worker.js";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { waitFor } from "../harness.ts";
+import type { Event } from "./shop-worker.ts";
 
 export function start(program: string, args: readonly string[], env = {}) {
   const child = spawn(process.execPath, [builtFile(program), ...args], {

@@ -7,9 +7,9 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { adapt } from "../../../examples/support/web.js";
-import { chatHandler } from "../../../sdk/ai.js";
-import { createClient } from "../../../sdk/client.js";
+import { adapt } from "../../../examples/support/web.ts";
+import { chatHandler } from "../../../sdk/ai.ts";
+import { createClient } from "../../../sdk/client.ts";
 
 const [endpoint = "", port, script = ""] = process.argv.slice(2);
 const chat = chatHandler(createClient(endpoint), "shop");

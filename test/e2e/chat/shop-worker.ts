@@ -8,10 +8,10 @@ import { once } from "node:events";
 import { tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { z } from "zod";
-import { runAgent } from "../../../sdk/ai.js";
-import { worker, workflow } from "../../../sdk/sdk.js";
-import { call, finish, say, streamOf, type Part } from "../../sdk/ai/script.js";
-import { digest, numbered } from "./digest.js";
+import { runAgent } from "../../../sdk/ai.ts";
+import { worker, workflow } from "../../../sdk/sdk.ts";
+import { call, finish, say, streamOf, type Part } from "../../sdk/ai/script.ts";
+import { digest, numbered } from "./digest.ts";
 
 /** A request to the model with a line for each part, the name of a tool that runs, or the abort of a model call. */
 export type Event = readonly string[] | "pay" | "report" | "dump" | "file" | "rows" | "aborted";

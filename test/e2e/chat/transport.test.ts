@@ -2,13 +2,13 @@
  * The AI SDK's own chat, the transport and the handler, on a real node, in a namespace and with a codec.
  */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { chatHandler } from "../../../sdk/ai.js";
-import type { DurableChatTransportOptions } from "../../../sdk/ai/chat.js";
-import { createClient, encrypted, Failure, type Client } from "../../../sdk/client.js";
-import { workflow, worker } from "../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { gatedAgent, type Gate } from "./gated.js";
-import { approvalOf, openPage, partsOf, type Chat } from "./open-page.js";
+import { chatHandler } from "../../../sdk/ai.ts";
+import type { DurableChatTransportOptions } from "../../../sdk/ai/chat.ts";
+import { createClient, encrypted, Failure, type Client } from "../../../sdk/client.ts";
+import { workflow, worker } from "../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { gatedAgent, type Gate } from "./gated.ts";
+import { approvalOf, openPage, partsOf, type Chat } from "./open-page.ts";
 
 const buggy = workflow("buggy", { version: 1 }, () => Promise.reject(new TypeError("a secret")));
 const failing = workflow("failing", { version: 1 }, () => Promise.reject(new Failure("a secret")));

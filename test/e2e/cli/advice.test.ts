@@ -3,16 +3,16 @@
  */
 import { on } from "node:events";
 import { describe, expect, test } from "vitest";
-import { explain } from "../../../runs/views/explanation.js";
-import type { WhyOut } from "../../../protocol/http/inspection.js";
-import type { RunOut } from "../../../protocol/http/runs.js";
-import { createClient, type DefinitionRef } from "../../../sdk/client.js";
-import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { actionText } from "../../../src/cli/why/advice.js";
-import { readFacts } from "../../../src/cli/why/facts.js";
-import { suggester } from "../../../src/cli/output/suggestions.js";
-import { waitFor } from "../harness.js";
-import { has, isWaiting, printed, useStage } from "./stage.js";
+import { explain } from "../../../runs/views/explanation.ts";
+import type { WhyOut } from "../../../protocol/http/inspection.ts";
+import type { RunOut } from "../../../protocol/http/runs.ts";
+import { createClient, type DefinitionRef } from "../../../sdk/client.ts";
+import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { actionText } from "../../../src/cli/why/advice.ts";
+import { readFacts } from "../../../src/cli/why/facts.ts";
+import { suggester } from "../../../src/cli/output/suggestions.ts";
+import { waitFor } from "../harness.ts";
+import { has, isWaiting, printed, useStage } from "./stage.ts";
 
 const { api, client, deploy, shell, slct, spawn, until } = useStage(["--attempts-max=2"]);
 

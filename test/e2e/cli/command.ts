@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { emptyHome, invoke, type Ran } from "../../cli/invoke.js";
+import { emptyHome, invoke, type Ran } from "../../cli/invoke.ts";
 
 export type { Ran };
 

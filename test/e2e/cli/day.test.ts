@@ -8,11 +8,11 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
-import { readSettings } from "../../../src/cli/setup/init.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { waitFor } from "../harness.js";
-import { program, slct as run } from "./command.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.ts";
+import { readSettings } from "../../../src/cli/setup/init.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { waitFor } from "../harness.ts";
+import { program, slct as run } from "./command.ts";
 
 const heldBack = ["--cluster-version-max", String(oldestVersion), "--founding", "majority"];
 const dir = mkdtempSync(join(tmpdir(), "slct 运维-"));

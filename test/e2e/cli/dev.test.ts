@@ -5,13 +5,13 @@ import { existsSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { createCluster } from "../../../src/cli/local/cluster-file.js";
-import { freeRun, isFree } from "../../../src/cli/local/free-ports.js";
-import { runAll } from "../console.js";
-import { waitFor } from "../harness.js";
-import { shellVariables, spawnSlct as run, type Started } from "./command.js";
-import { needs } from "../../needs.js";
+import { createClient } from "../../../sdk/client.ts";
+import { createCluster } from "../../../src/cli/local/cluster-file.ts";
+import { freeRun, isFree } from "../../../src/cli/local/free-ports.ts";
+import { runAll } from "../console.ts";
+import { waitFor } from "../harness.ts";
+import { shellVariables, spawnSlct as run, type Started } from "./command.ts";
+import { needs } from "../../needs.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 const port = await freeRun(3);

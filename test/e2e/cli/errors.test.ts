@@ -8,11 +8,11 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { readIdentity } from "../../../cluster/disk/identity.js";
-import { hashOf } from "../../../api/access/tokens.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { ProcessCluster } from "../harness.js";
-import { program, slct as run } from "./command.js";
+import { readIdentity } from "../../../cluster/disk/identity.ts";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { ProcessCluster } from "../harness.ts";
+import { program, slct as run } from "./command.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 let cluster: ProcessCluster;

@@ -1,10 +1,10 @@
 /** Changes by filter show their progress, keep their rate, and change each run once after an interruption. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { createClient, type Client } from "../../../sdk/client.js";
-import { Failure, worker, workflow } from "../../../sdk/sdk.js";
-import { ignoring } from "../../../sdk/values/errors.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { slct, spawnSlct } from "./command.js";
+import { createClient, type Client } from "../../../sdk/client.ts";
+import { Failure, worker, workflow } from "../../../sdk/sdk.ts";
+import { ignoring } from "../../../sdk/values/errors.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { slct, spawnSlct } from "./command.ts";
 
 let cluster: ProcessCluster;
 let client: Client;

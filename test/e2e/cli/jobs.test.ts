@@ -2,8 +2,8 @@
  * The questions of docs/sdk/debugging.md, each with the command that helps.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { has, isWaiting, printed, useStage } from "./stage.js";
+import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { has, isWaiting, printed, useStage } from "./stage.ts";
 
 const { client, deploy, slct, until } = useStage();
 const outputOf = (line: string) => printed(slct(line));

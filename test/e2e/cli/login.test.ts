@@ -3,11 +3,11 @@ import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
-import { runCommand } from "../../../src/cli/program.js";
-import { startLocalServer } from "../../api/local-server.js";
-import { invoke } from "../../cli/invoke.js";
-import { scratch } from "../../deploy/files.js";
-import { startSite } from "../../sign-in/site.js";
+import { runCommand } from "../../../src/cli/program.ts";
+import { startLocalServer } from "../../api/local-server.ts";
+import { invoke } from "../../cli/invoke.ts";
+import { scratch } from "../../deploy/files.ts";
+import { startSite } from "../../sign-in/site.ts";
 
 const patiently = { timeout: 30_000 };
 

@@ -4,10 +4,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { placeOf } from "../../../src/cli/settings.js";
-import { newToken } from "../../../src/cli/setup/token.js";
-import { ProcessCluster } from "../harness.js";
-import { slct as run } from "./command.js";
+import { placeOf } from "../../../src/cli/settings.ts";
+import { newToken } from "../../../src/cli/setup/token.ts";
+import { ProcessCluster } from "../harness.ts";
+import { slct as run } from "./command.ts";
 
 let cluster: ProcessCluster;
 beforeAll(async () => void (cluster = await ProcessCluster.open(1)));

@@ -5,11 +5,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import type { RecordOut } from "../../../protocol/http/runs.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { program } from "./command.js";
-import { isWaiting, printed, useStage } from "./stage.js";
+import type { RecordOut } from "../../../protocol/http/runs.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { program } from "./command.ts";
+import { isWaiting, printed, useStage } from "./stage.ts";
 
 const { client, deploy, dir, slct, until } = useStage();
 const outputOf = (line: string, input?: string) => printed(slct(line, input));

@@ -2,9 +2,9 @@
  * `slct state ls` with filters, counts and a namespace, before and after `kill -9`.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { ProcessCluster } from "../harness.js";
-import { slct } from "./command.js";
+import { createClient } from "../../../sdk/client.ts";
+import { ProcessCluster } from "../harness.ts";
+import { slct } from "./command.ts";
 
 test("labels, counts and priorities outlive a node", async () => {
   const cluster = await ProcessCluster.open(1);

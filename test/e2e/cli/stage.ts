@@ -5,12 +5,12 @@
  */
 import { execFile } from "node:child_process";
 import { afterAll, beforeAll, expect } from "vitest";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import type { RunOut } from "../../../protocol/http/runs.js";
-import { createClient, type Client } from "../../../sdk/client.js";
-import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { shellVariables, slct, spawnSlct, type Ran } from "./command.js";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import type { RunOut } from "../../../protocol/http/runs.ts";
+import { createClient, type Client } from "../../../sdk/client.ts";
+import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { shellVariables, slct, spawnSlct, type Ran } from "./command.ts";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { builtFile, projectDir } from "../../../src/cli/local/project.js";
+import { builtFile, projectDir } from "../../../src/cli/local/project.ts";
 
 async function filesLoadedBy(specifier: string): Promise<number> {
   const program = `

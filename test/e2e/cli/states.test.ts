@@ -5,9 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Failure, workflow, worker, type Worker } from "../../../sdk/sdk.js";
-import { ProcessCluster } from "../harness.js";
-import { program, slct as run } from "./command.js";
+import { Failure, workflow, worker, type Worker } from "../../../sdk/sdk.ts";
+import { ProcessCluster } from "../harness.ts";
+import { program, slct as run } from "./command.ts";
 
 const order = workflow("order", { version: 1 }, async (p, price: number) => {
   p.vars["step"] = "pay";

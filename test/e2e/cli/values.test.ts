@@ -2,8 +2,8 @@
  * `slct select`, `send`, `recv` and `close` in scripts and pipes, against three nodes of which one dies.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { slct as run, spawnSlct, type Ran } from "./command.js";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { slct as run, spawnSlct, type Ran } from "./command.ts";
 
 let cluster: ProcessCluster;
 let endpoints: string;

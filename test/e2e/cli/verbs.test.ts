@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { has, isWaiting, printed, useStage } from "./stage.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { has, isWaiting, printed, useStage } from "./stage.ts";
 
 const { client, deploy, shell, slct, until } = useStage();
 const outputOf = (line: string) => printed(slct(line));

@@ -5,11 +5,11 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createClient, type Client } from "../../../sdk/client.js";
-import { object, workflow, worker, type Worker } from "../../../sdk/sdk.js";
-import type { WhyOut } from "../../../protocol/http/inspection.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { slct as run } from "./command.js";
+import { createClient, type Client } from "../../../sdk/client.ts";
+import { object, workflow, worker, type Worker } from "../../../sdk/sdk.ts";
+import type { WhyOut } from "../../../protocol/http/inspection.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { slct as run } from "./command.ts";
 
 const child = workflow("child", { version: 1 }, async (p, { promise }: { promise: string }) => {
   await p.run("parent/1").result();

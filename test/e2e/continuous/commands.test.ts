@@ -4,13 +4,13 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeF
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { parseLogName } from "../../../cluster/backup/names.js";
-import { readIdentity } from "../../../cluster/disk/identity.js";
-import { inspectArchive } from "../../../cluster/snapshots/restore.js";
-import type { ClusterOut } from "../../../protocol/http/responses.js";
-import { flipBit } from "../../cluster/backup/site.js";
-import { slct } from "../cli/command.js";
-import { ProcessCluster, waitFor } from "../harness.js";
+import { parseLogName } from "../../../cluster/backup/names.ts";
+import { readIdentity } from "../../../cluster/disk/identity.ts";
+import { inspectArchive } from "../../../cluster/snapshots/restore.ts";
+import type { ClusterOut } from "../../../protocol/http/responses.ts";
+import { flipBit } from "../../cluster/backup/site.ts";
+import { slct } from "../cli/command.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
 
 const root = mkdtempSync(join(tmpdir(), "slct-continuous-"));
 const [folder, keyFile, temporary] = [join(root, "backup"), join(root, "key"), join(root, "tmp")];

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { invoke } from "../../cli/invoke.js";
-import { spawnSlct, type Started } from "../cli/command.js";
-import { waitFor } from "../harness.js";
+import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { invoke } from "../../cli/invoke.ts";
+import { spawnSlct, type Started } from "../cli/command.ts";
+import { waitFor } from "../harness.ts";
 
 const root = mkdtempSync(join(tmpdir(), "slct-settings-"));
 const backup = `file:${join(root, "backup")}`;

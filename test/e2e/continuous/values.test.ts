@@ -14,14 +14,14 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { unfinishedName } from "../../../cluster/disk/identity.js";
-import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.js";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import type { ClusterOut } from "../../../protocol/http/responses.js";
-import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.js";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { spawnSlct, type Started } from "../cli/command.js";
-import { waitFor } from "../harness.js";
+import { unfinishedName } from "../../../cluster/disk/identity.ts";
+import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.ts";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import type { ClusterOut } from "../../../protocol/http/responses.ts";
+import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.ts";
+import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { spawnSlct, type Started } from "../cli/command.ts";
+import { waitFor } from "../harness.ts";
 
 const root = mkdtempSync(join(tmpdir(), "slct-values-"));
 const at = (...names: string[]) => join(root, ...names);

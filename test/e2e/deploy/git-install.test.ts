@@ -3,11 +3,11 @@ import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { needs } from "../../needs.js";
-import { listFiles } from "../../tidy/sources.js";
-import { scratch } from "../../deploy/files.js";
-import { expectModules, runIn } from "../../deploy/installed.js";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { needs } from "../../needs.ts";
+import { listFiles } from "../../tidy/sources.ts";
+import { scratch } from "../../deploy/files.ts";
+import { expectModules, runIn } from "../../deploy/installed.ts";
 
 test.runIf(needs("git"))("slct installs from a git URL", { timeout: 600_000 }, async () => {
   const [repository, app] = [scratch(), scratch()];

@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { waitFor } from "../harness.js";
-import { run } from "../../deploy/files.js";
-import { expectModules, packedFile, runIn } from "../../deploy/installed.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { waitFor } from "../harness.ts";
+import { run } from "../../deploy/files.ts";
+import { expectModules, packedFile, runIn } from "../../deploy/installed.ts";
 
 const names = ["slct", "slct-sdk"];
 const dir = mkdtempSync(join(tmpdir(), "slct-packages-"));

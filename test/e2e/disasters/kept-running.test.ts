@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { createClient, type Client } from "../../../sdk/client.js";
-import { Failure, typed, worker, workflow } from "../../../sdk/sdk.js";
-import type { WorkerOptions } from "../../../sdk/worker/options.js";
-import { ProcessCluster, waitFor } from "../harness.js";
+import { createClient, type Client } from "../../../sdk/client.ts";
+import { Failure, typed, worker, workflow } from "../../../sdk/sdk.ts";
+import type { WorkerOptions } from "../../../sdk/worker/options.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
 
 const restoreScript = join(import.meta.dirname, "../../../dist/scripts/restore.js");
 const logger = { debug() {}, info() {}, warn() {}, error() {} };

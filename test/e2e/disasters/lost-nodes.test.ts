@@ -2,8 +2,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { waitFor } from "../harness.js";
-import { Site } from "./site.js";
+import { waitFor } from "../harness.ts";
+import { Site } from "./site.ts";
 
 const majority = ["--founding", "majority"];
 

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { expect, onTestFinished } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { program, slct, type Ran } from "../cli/command.js";
-import { waitFor } from "../harness.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { program, slct, type Ran } from "../cli/command.ts";
+import { waitFor } from "../harness.ts";
 
 export interface Running {
   readonly child: ChildProcess;

@@ -2,12 +2,12 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { createClient, worker, workflow } from "../../../sdk/sdk.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { embed } from "../../../src/embedded/embed.js";
-import { waitFor } from "../harness.js";
-import { embedded, endpointOf, newProject, start, startsOf } from "./folders.js";
+import { createClient, worker, workflow } from "../../../sdk/sdk.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { embed } from "../../../src/embedded/embed.ts";
+import { waitFor } from "../harness.ts";
+import { embedded, endpointOf, newProject, start, startsOf } from "./folders.ts";
 
 const begin = (cwd: string, args: readonly string[], home = cwd) =>
   start(cwd, [process.execPath, mainFile, ...args], { XDG_CONFIG_HOME: home, BROWSER: "none" });

@@ -6,10 +6,10 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import { readIdentity } from "../../../cluster/disk/identity.js";
-import { embed, type Embedded, type EmbedOptions } from "../../../src/embedded/embed.js";
-import { readEndpoint, type Endpoint } from "../../../src/embedded/endpoint-file.js";
-import { waitFor } from "../harness.js";
+import { readIdentity } from "../../../cluster/disk/identity.ts";
+import { embed, type Embedded, type EmbedOptions } from "../../../src/embedded/embed.ts";
+import { readEndpoint, type Endpoint } from "../../../src/embedded/endpoint-file.ts";
+import { waitFor } from "../harness.ts";
 
 /** A node that still runs in it ends by itself when the folder is deleted. */
 export function newProject(parent = tmpdir()): { readonly project: string; readonly dir: string } {

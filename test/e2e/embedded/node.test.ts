@@ -7,13 +7,13 @@ import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { worker, workflow } from "../../../sdk/sdk.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { embed, type Embedded } from "../../../src/embedded/embed.js";
-import { logBytesMax } from "../../../src/embedded/log-file.js";
-import { needs } from "../../needs.js";
-import { waitFor } from "../harness.js";
-import { embedded, endpointOf, isRunning, logged, newProject, startsOf } from "./folders.js";
+import { worker, workflow } from "../../../sdk/sdk.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { embed, type Embedded } from "../../../src/embedded/embed.ts";
+import { logBytesMax } from "../../../src/embedded/log-file.ts";
+import { needs } from "../../needs.ts";
+import { waitFor } from "../harness.ts";
+import { embedded, endpointOf, isRunning, logged, newProject, startsOf } from "./folders.ts";
 
 const isServed = async ({ client }: Embedded) => (await client.listChannels()) !== undefined;
 
@@ -85,7 +85,7 @@ test("a module that is evaluated twice, and a symbolic link, share one node, whi
   const { project, dir } = newProject();
   const first = await embedded({ dir });
   vi.resetModules();
-  const reloaded = await import("../../../src/embedded/embed.js");
+  const reloaded = await import("../../../src/embedded/embed.ts");
   expect(reloaded.embed).not.toBe(embed);
   symlinkSync(dir, join(project, "link"));
   const second = await reloaded.embed({ dir: join(project, "link") });

@@ -3,10 +3,10 @@ import { appendFileSync, cpSync, existsSync, readFileSync, rmSync, writeFileSync
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { runIn } from "../../deploy/installed.js";
-import { waitFor } from "../harness.js";
-import { endpointOf, isRunning, logged, newProject, start, startsOf, type Program } from "./folders.js";
-import { installPacked } from "./packed.js";
+import { runIn } from "../../deploy/installed.ts";
+import { waitFor } from "../harness.ts";
+import { endpointOf, isRunning, logged, newProject, start, startsOf, type Program } from "./folders.ts";
+import { installPacked } from "./packed.ts";
 
 let app: string;
 beforeAll(async () => void (app = await installPacked()), 180_000);

@@ -4,7 +4,7 @@
 import { mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { packedFile, runIn } from "../../deploy/installed.js";
+import { packedFile, runIn } from "../../deploy/installed.ts";
 
 /** @param others further packages of the registry. @returns its folder, which the caller removes */
 export async function installPacked(...others: readonly string[]): Promise<string> {

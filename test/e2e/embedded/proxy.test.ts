@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { newProject, start } from "./folders.js";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { newProject, start } from "./folders.ts";
 
 test("the proxy sees no request, stream, large value or heartbeat", async () => {
   const seen: unknown[] = [];

@@ -6,12 +6,12 @@ import type { AddressInfo } from "node:net";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { readIdentity, unfinishedName } from "../../../cluster/disk/identity.js";
-import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { newEmbeddedNode } from "../../../src/embedded/new-node.js";
-import { waitFor } from "../harness.js";
-import { embedded, newProject, start } from "./folders.js";
+import { readIdentity, unfinishedName } from "../../../cluster/disk/identity.ts";
+import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { newEmbeddedNode } from "../../../src/embedded/new-node.ts";
+import { waitFor } from "../harness.ts";
+import { embedded, newProject, start } from "./folders.ts";
 
 test("a backup is restored into a new embedded folder, which keeps its own cluster ID", async () => {
   const { project, dir } = newProject();

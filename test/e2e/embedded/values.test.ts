@@ -2,13 +2,13 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { keysIn, parseKey, type SweepOut } from "../../../protocol/large-values.js";
-import { createClient, type Client, type ClientOptions } from "../../../sdk/client.js";
-import { worker, workflow } from "../../../sdk/sdk.js";
-import { slct } from "../cli/command.js";
-import { waitFor } from "../harness.js";
-import { codec } from "../values/report.js";
-import { embedded, newProject } from "./folders.js";
+import { keysIn, parseKey, type SweepOut } from "../../../protocol/large-values.ts";
+import { createClient, type Client, type ClientOptions } from "../../../sdk/client.ts";
+import { worker, workflow } from "../../../sdk/sdk.ts";
+import { slct } from "../cli/command.ts";
+import { waitFor } from "../harness.ts";
+import { codec } from "../values/report.ts";
+import { embedded, newProject } from "./folders.ts";
 
 const large = (storedSignal: string) => storedSignal.repeat(300_000);
 const valuesIn = (dir: string) => keysIn(readdirSync(dir, { recursive: true }).join());

@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { ask, type Line, type HostAddress } from "../../host/raw-worker.js";
-import { waitFor } from "../harness.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { ask, type Line, type HostAddress } from "../../host/raw-worker.ts";
+import { waitFor } from "../harness.ts";
 
 export interface Running extends HostAddress {
   readonly child: ChildProcess;

@@ -3,8 +3,8 @@
  * what the input says.
  */
 import { once } from "node:events";
-import { createClient } from "../../../sdk/client.js";
-import { workflow, worker } from "../../../sdk/sdk.js";
+import { createClient } from "../../../sdk/client.ts";
+import { workflow, worker } from "../../../sdk/sdk.ts";
 
 const [endpoints = "", name = "", lease] = process.argv.slice(2);
 const job = workflow(name, { version: 1 }, (p, action: "SIGKILL" | "SIGSTOP" | "block" | "wait" | "end") =>

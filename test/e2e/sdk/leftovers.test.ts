@@ -1,8 +1,8 @@
 /** Operators can see the channels that pile up. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { ProcessCluster, waitFor } from "../harness.js";
-import { gauge } from "../vitals.js";
+import { createClient } from "../../../sdk/client.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
+import { gauge } from "../vitals.ts";
 
 let cluster: ProcessCluster;
 beforeAll(async () => {

@@ -5,10 +5,10 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { createClient } from "../../../sdk/client.js";
-import { workflow, worker, type Worker } from "../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../harness.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { createClient } from "../../../sdk/client.ts";
+import { workflow, worker, type Worker } from "../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
 
 const devScript = join(import.meta.dirname, "../../../dist/scripts/dev.js");
 const resultWithinMs = 60_000;

@@ -1,8 +1,8 @@
 /**
  * A worker as a program of its own, to be killed: `node sdk-worker.js <endpoint,…>`. Prints `ready`.
  */
-import { worker } from "../../../sdk/sdk.js";
-import { order, parcel } from "./sdk-orders.js";
+import { worker } from "../../../sdk/sdk.ts";
+import { order, parcel } from "./sdk-orders.ts";
 
 const [endpoints = ""] = process.argv.slice(2);
 const running = worker({

@@ -6,10 +6,10 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createClient, type Client } from "../../../sdk/client.js";
-import { nodeHandler, workflow, serve } from "../../../sdk/sdk.js";
-import { ProcessCluster } from "../harness.js";
-import { needs } from "../../needs.js";
+import { createClient, type Client } from "../../../sdk/client.ts";
+import { nodeHandler, workflow, serve } from "../../../sdk/sdk.ts";
+import { ProcessCluster } from "../harness.ts";
+import { needs } from "../../needs.ts";
 
 const dist = join(import.meta.dirname, "../../../dist");
 const resultWithinMs = 120_000;

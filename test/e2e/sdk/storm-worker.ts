@@ -1,8 +1,8 @@
 /**
  * A worker of the storm, to be killed: `node storm-worker.js <endpoint,…>`. Prints `ready`.
  */
-import { worker } from "../../../sdk/sdk.js";
-import * as storm from "../../../tools/chaos/storm-workflows.js";
+import { worker } from "../../../sdk/sdk.ts";
+import * as storm from "../../../tools/chaos/storm-workflows.ts";
 
 const [endpoints = ""] = process.argv.slice(2);
 const running = worker({

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { hashOf } from "../../../api/access/tokens.js";
-import { createClient } from "../../../sdk/client.js";
-import { worker, workflow } from "../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../harness.js";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { createClient } from "../../../sdk/client.ts";
+import { worker, workflow } from "../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../harness.ts";
 
 test("a step that runs during a rotation runs once, and its result is stored", async () => {
   const dir = mkdtempSync(join(tmpdir(), "slct-rotation-"));

@@ -7,10 +7,10 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "nod
 import { dirname, join } from "node:path";
 import ts from "typescript";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { atPort, mask, runAll, tasksOf, withOutputs, type Task } from "../console.js";
-import { installPacked } from "../embedded/packed.js";
-import { ProcessCluster } from "../harness.js";
-import { needs } from "../../needs.js";
+import { atPort, mask, runAll, tasksOf, withOutputs, type Task } from "../console.ts";
+import { installPacked } from "../embedded/packed.ts";
+import { ProcessCluster } from "../harness.ts";
+import { needs } from "../../needs.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const page = join(root, "docs/sdk/getting-started.md");

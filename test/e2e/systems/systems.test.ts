@@ -7,11 +7,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { freeRun, isFree } from "../../../src/cli/local/free-ports.js";
-import { builtFile, projectDir } from "../../../src/cli/local/project.js";
-import { createClient } from "../../../sdk/client.js";
-import { spawnSlct } from "../cli/command.js";
-import { waitFor } from "../harness.js";
+import { freeRun, isFree } from "../../../src/cli/local/free-ports.ts";
+import { builtFile, projectDir } from "../../../src/cli/local/project.ts";
+import { createClient } from "../../../sdk/client.ts";
+import { spawnSlct } from "../cli/command.ts";
+import { waitFor } from "../harness.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-systems-"));
 afterAll(() => rmSync(dir, { recursive: true }));

@@ -4,11 +4,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { start } from "../embedded/folders.js";
-import { waitFor } from "../harness.js";
-import { codec, mebibyte, report } from "./report.js";
+import { createClient } from "../../../sdk/client.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { start } from "../embedded/folders.ts";
+import { waitFor } from "../harness.ts";
+import { codec, mebibyte, report } from "./report.ts";
 
 interface KillSetup {
   readonly api: string;

@@ -1,8 +1,8 @@
 /**
  * The worker of report.ts as a program of its own, to be killed: `node report-worker.js ENDPOINT [codec]`.
  */
-import { worker } from "../../../sdk/sdk.js";
-import { codec, served } from "./report.js";
+import { worker } from "../../../sdk/sdk.ts";
+import { codec, served } from "./report.ts";
 
 const [endpoints = "", encodes] = process.argv.slice(2);
 await worker({ ...served, endpoints, lease: "5s", ...(encodes && { codec }) }).stopped;

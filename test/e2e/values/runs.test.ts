@@ -6,14 +6,14 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { objectName } from "../../../cluster/values/names.js";
-import { keysIn, parseKey, type Key } from "../../../protocol/large-values.js";
-import { createClient, typed, workflow } from "../../../sdk/sdk.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { flipBit } from "../../cluster/backup/site.js";
-import { printed, useStage } from "../cli/stage.js";
-import { expectReportSurvives } from "./killed-halfway.js";
-import { codec } from "./report.js";
+import { objectName } from "../../../cluster/values/names.ts";
+import { keysIn, parseKey, type Key } from "../../../protocol/large-values.ts";
+import { createClient, typed, workflow } from "../../../sdk/sdk.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { flipBit } from "../../cluster/backup/site.ts";
+import { printed, useStage } from "../cli/stage.ts";
+import { expectReportSurvives } from "./killed-halfway.ts";
+import { codec } from "./report.ts";
 
 const root = mkdtempSync(join(tmpdir(), "slct-values-"));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -4,9 +4,9 @@
  * no privileges. For longer runs with all faults there is `npm run chaos`: docs/internals/chaos.md.
  */
 import { expect, test } from "vitest";
-import { tries } from "../../../tools/chaos/client.js";
-import { runChaos } from "../../../tools/chaos/run.js";
-import { needs } from "../../needs.js";
+import { tries } from "../../../tools/chaos/client.ts";
+import { runChaos } from "../../../tools/chaos/run.ts";
+import { needs } from "../../needs.ts";
 
 /** Faults of all groups that need no privileges. Doing each of them once takes more than a minute. */
 const faults = [

@@ -4,10 +4,10 @@
  * back.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isAlive, ProcessCluster, waitFor } from "../../e2e/harness.js";
-import { Ledger } from "../../e2e/ledger.js";
-import { agreedHash } from "../../e2e/replicas.js";
-import { gauge, residentMiB } from "../../e2e/vitals.js";
+import { isAlive, ProcessCluster, waitFor } from "../../e2e/harness.ts";
+import { Ledger } from "../../e2e/ledger.ts";
+import { agreedHash } from "../../e2e/replicas.ts";
+import { gauge, residentMiB } from "../../e2e/vitals.ts";
 
 const graceMs = 1000;
 const electionTimeoutMs = 400;

@@ -3,10 +3,10 @@
  * others are done, and afterwards the nodes serve as before.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ProcessCluster, waitFor } from "../../e2e/harness.js";
-import { Ledger } from "../../e2e/ledger.js";
-import { agreedHash } from "../../e2e/replicas.js";
-import { gauge } from "../../e2e/vitals.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
+import { Ledger } from "../../e2e/ledger.ts";
+import { agreedHash } from "../../e2e/replicas.ts";
+import { gauge } from "../../e2e/vitals.ts";
 
 const waitsMax = 8;
 const flags = ["--proposals-max", "8", "--proposal-bytes-max", String(1024 * 1024), "--waits-max", String(waitsMax)];

@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { linesMax } from "../../../api/handlers/states/batch-lines.js";
-import { runPath, statePath } from "../../../protocol/http/paths.js";
-import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/http/runs.js";
-import { ProcessCluster, waitFor } from "../../e2e/harness.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { linesMax } from "../../../api/handlers/states/batch-lines.ts";
+import { runPath, statePath } from "../../../protocol/http/paths.ts";
+import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/http/runs.ts";
+import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 
 const megabyte = 1_000_000;
 const waitersCount = 2000;

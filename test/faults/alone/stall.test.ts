@@ -3,9 +3,9 @@
  * the process continues, it does not know this yet. Its responses must not be stale, and no state may have two holders.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { ProcessCluster, waitFor, type TestResponse } from "../../e2e/harness.js";
-import { agreedHash } from "../../e2e/replicas.js";
-import { gauge, logged } from "../../e2e/vitals.js";
+import { ProcessCluster, waitFor, type TestResponse } from "../../e2e/harness.ts";
+import { agreedHash } from "../../e2e/replicas.ts";
+import { gauge, logged } from "../../e2e/vitals.ts";
 
 const timeoutMs = 400;
 const rounds = 3;

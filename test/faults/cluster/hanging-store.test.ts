@@ -8,11 +8,11 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { ValueKeyOut } from "../../../protocol/large-values.js";
-import type { ClusterOut } from "../../../protocol/http/responses.js";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { spawnSlct } from "../../e2e/cli/command.js";
-import { waitFor } from "../../e2e/harness.js";
+import type { ValueKeyOut } from "../../../protocol/large-values.ts";
+import type { ClusterOut } from "../../../protocol/http/responses.ts";
+import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { spawnSlct } from "../../e2e/cli/command.ts";
+import { waitFor } from "../../e2e/harness.ts";
 
 const content = randomBytes(300_000);
 

@@ -2,10 +2,10 @@
 import { chmodSync, chownSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { run } from "../../deploy/files.js";
-import { needs } from "../../needs.js";
-import { program } from "../../e2e/cli/command.js";
-import { Site } from "../../e2e/disasters/site.js";
+import { run } from "../../deploy/files.ts";
+import { needs } from "../../needs.ts";
+import { program } from "../../e2e/cli/command.ts";
+import { Site } from "../../e2e/disasters/site.ts";
 
 const user = 65_534;
 

@@ -7,9 +7,9 @@ import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { isAlive, ProcessCluster, waitFor } from "../../e2e/harness.js";
-import { agreedHash } from "../../e2e/replicas.js";
-import { needs } from "../../needs.js";
+import { isAlive, ProcessCluster, waitFor } from "../../e2e/harness.ts";
+import { agreedHash } from "../../e2e/replicas.ts";
+import { needs } from "../../needs.ts";
 
 /** In each thread, this write and all later ones fail. */
 const failingWrite = 10;

@@ -4,10 +4,10 @@ import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { isReady } from "../../../src/cli/local/cluster-status.js";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { waitFor } from "../../e2e/harness.js";
-import { needs } from "../../needs.js";
+import { isReady } from "../../../src/cli/local/cluster-status.ts";
+import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { needs } from "../../needs.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-log-"));
 const closers: (() => unknown)[] = [() => rmSync(dir, { recursive: true })];

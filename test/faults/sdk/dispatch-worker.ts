@@ -4,8 +4,8 @@
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { nodeHandler, serve, worker } from "../../../sdk/sdk.js";
-import { courier, order } from "./dispatch-workflows.js";
+import { nodeHandler, serve, worker } from "../../../sdk/sdk.ts";
+import { courier, order } from "./dispatch-workflows.ts";
 
 const [urls = "", port, secret = ""] = process.argv.slice(2);
 const options = { workflows: [order, courier], endpoints: urls.split(",") };

@@ -1,8 +1,8 @@
 /**
  * Orders and couriers that meet at channels. A courier books each parcel at the service outside.
  */
-import { workflow } from "../../../sdk/sdk.js";
-import { book, retry } from "../../../tools/chaos/storm-workflows.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { book, retry } from "../../../tools/chaos/storm-workflows.ts";
 
 export const order = workflow("order", { version: 1 }, async (p, { n, fleets }: { n: number; fleets: string[] }) => {
   const sends = Object.fromEntries(fleets.map((fleet) => [fleet, p.send(fleet, n)]));

@@ -8,11 +8,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createClient, otherwise, recv, type Client } from "../../../sdk/client.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { Outside } from "../../../tools/outside.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { courier, order } from "./dispatch-workflows.js";
+import { createClient, otherwise, recv, type Client } from "../../../sdk/client.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { Outside } from "../../../tools/outside.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { courier, order } from "./dispatch-workflows.ts";
 
 const program = join(import.meta.dirname, "../../../dist/test/faults/sdk/dispatch-worker.js");
 /** Each victim dies in the middle of one wave of orders. */

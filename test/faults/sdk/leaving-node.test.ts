@@ -1,7 +1,7 @@
 /** A node that is stopped ends its streams and its waits. Their clients do not notice. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { ProcessCluster, waitFor } from "../../e2e/harness.js";
+import { createClient } from "../../../sdk/client.ts";
+import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 
 let cluster: ProcessCluster;
 beforeAll(async () => {

@@ -2,9 +2,9 @@
  * Results that are ready together reach the worker in one message, and the run is stored as if they had come one by one.
  */
 import { expect, test } from "vitest";
-import { waitFor } from "../../e2e/harness.js";
-import type { Line } from "../raw-worker.js";
-import { hostedCluster, Scripted, type Code } from "../scripted.js";
+import { waitFor } from "../../e2e/harness.ts";
+import type { Line } from "../raw-worker.ts";
+import { hostedCluster, Scripted, type Code } from "../scripted.ts";
 
 const step = { Do: "step", Name: "work" };
 const go = { Do: "select", Cases: [{ Inbox: "go" }] };

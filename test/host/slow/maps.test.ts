@@ -1,6 +1,6 @@
 /** The finished items of a map take little of a host's memory, also in a replay. */
 import { expect, test } from "vitest";
-import { hostedCluster, Scripted, type Code } from "../scripted.js";
+import { hostedCluster, Scripted, type Code } from "../scripted.ts";
 
 test.for([
   { count: 100, length: 200_000, heldBytesMax: 2 ** 24 },

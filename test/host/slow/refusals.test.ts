@@ -2,11 +2,11 @@
  * What the host refuses of one run concerns no other run of the session.
  */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/workflow/workflow.js";
-import type { TestCluster } from "../../../src/testing/testing.js";
-import { waitFor } from "../../e2e/harness.js";
-import type { Line } from "../raw-worker.js";
-import { hostedCluster, Scripted, type Code } from "../scripted.js";
+import { workflow } from "../../../sdk/workflow/workflow.ts";
+import type { TestCluster } from "../../../src/testing/testing.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import type { Line } from "../raw-worker.ts";
+import { hostedCluster, Scripted, type Code } from "../scripted.ts";
 
 const Place = "shop.py:41";
 const deep = JSON.parse("[".repeat(80) + "]".repeat(80)) as unknown;

@@ -2,8 +2,8 @@
  * What a step and a replay cost in a session, and what follows a wrong guess or a wrong command.
  */
 import { expect, test } from "vitest";
-import { waitFor } from "../../e2e/harness.js";
-import { hostedCluster, Scripted, type Code } from "../scripted.js";
+import { waitFor } from "../../e2e/harness.ts";
+import { hostedCluster, Scripted, type Code } from "../scripted.ts";
 
 const step = { Do: "step", Name: "work" };
 const go = { Do: "select", Cases: [{ Inbox: "go" }] };

@@ -8,11 +8,11 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { chromiumPath } from "../clients/chromium.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { digest, numbered } from "../../e2e/chat/digest.js";
-import { startWeb, startWorker } from "../../e2e/chat/programs.js";
+import { createClient } from "../../../sdk/client.ts";
+import { chromiumPath } from "../clients/chromium.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { digest, numbered } from "../../e2e/chat/digest.ts";
+import { startWeb, startWorker } from "../../e2e/chat/programs.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "slct-react-"));
 const script = join(folder, "page.js");

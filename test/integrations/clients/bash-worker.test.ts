@@ -3,10 +3,10 @@
  */
 import { spawn } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { needs } from "../../needs.js";
-import { root } from "../../tidy/sources.js";
-import { ProcessCluster, waitFor } from "../../e2e/harness.js";
+import { createClient } from "../../../sdk/client.ts";
+import { needs } from "../../needs.ts";
+import { root } from "../../tidy/sources.ts";
+import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 
 test.runIf(needs("bash", "curl", "jq"))("a worker in bash completes and cancels runs", async () => {
   const cluster = await ProcessCluster.open(1);

@@ -4,11 +4,11 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { openPage } from "./chromium.js";
-import { startProxy } from "./proxies.js";
-import { needs } from "../../needs.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { openPage } from "./chromium.ts";
+import { startProxy } from "./proxies.ts";
+import { needs } from "../../needs.ts";
 
 test.runIf(needs("chromium", "nginx"))("a page uses the API through nginx, and not across origins", async () => {
   const cluster = await ProcessCluster.open(1);

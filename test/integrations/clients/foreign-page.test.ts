@@ -7,9 +7,9 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { connect, createServer as createRelay, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { openPage } from "./chromium.js";
-import { needs } from "../../needs.js";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { openPage } from "./chromium.ts";
+import { needs } from "../../needs.ts";
 
 /** Tries everything that a page can send unasked, and tells its own site what it could read. */
 const attack = (node: string, report: string) => `<script type="module">

@@ -5,8 +5,8 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { shipped, withHttps } from "../../deploy/files.js";
-import { waitFor } from "../../e2e/harness.js";
+import { shipped, withHttps } from "../../deploy/files.ts";
+import { waitFor } from "../../e2e/harness.ts";
 
 export const proxies = ["nginx", "haproxy"] as const;
 export type ProxyName = (typeof proxies)[number];

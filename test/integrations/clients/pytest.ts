@@ -3,7 +3,7 @@
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { root } from "../../tidy/sources.js";
+import { root } from "../../tidy/sources.ts";
 
 /** Ends a pytest that hangs. The tests of workflows take eight minutes, and three times as long on a busy machine. */
 const limitMs = 2_700_000;

@@ -5,7 +5,7 @@ import { appendFile } from "node:fs/promises";
 import { activityTool, runAgent } from "slct/ai";
 import { activity, Failure, typed, worker, workflow, type ActivityOptions, type Json } from "slct/sdk";
 import { z } from "zod";
-import { call, say, scripted } from "../../sdk/ai/script.js";
+import { call, say, scripted } from "../../sdk/ai/script.ts";
 
 interface Call {
   readonly queue: string;

@@ -2,14 +2,14 @@
  * Plays fixed seeds of the ledger (tools/ledger/README.md) with programs in Python.
  */
 import { afterAll, expect, test } from "vitest";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { drawChannelCase } from "../../../tools/ledger/draw/channels.js";
-import { explain, trialOf } from "../../../tools/ledger/ledger.js";
-import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
-import { Interpreter } from "../../../tools/ledger/python/interpreter.js";
-import { needs } from "../../needs.js";
-import { releases } from "../../migrations/sdks.js";
-import { seedsFrom } from "../../seeds.js";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { drawChannelCase } from "../../../tools/ledger/draw/channels.ts";
+import { explain, trialOf } from "../../../tools/ledger/ledger.ts";
+import { drawPythonCase } from "../../../tools/ledger/python/draw.ts";
+import { Interpreter } from "../../../tools/ledger/python/interpreter.ts";
+import { needs } from "../../needs.ts";
+import { releases } from "../../migrations/sdks.ts";
+import { seedsFrom } from "../../seeds.ts";
 
 /** To shrink a case, the test plays about a hundred smaller ones. */
 const timeout = 600_000;

@@ -6,10 +6,10 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { atPort, runAll } from "../../e2e/console.js";
-import { ProcessCluster, waitFor } from "../../e2e/harness.js";
-import { needs } from "../../needs.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { atPort, runAll } from "../../e2e/console.ts";
+import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
+import { needs } from "../../needs.ts";
 
 const page = readFileSync(join(import.meta.dirname, "../../../docs/api/reference.md"), "utf8");
 const block = (language: string) => new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\`$`, "m").exec(page)?.[1] ?? "";

@@ -1,11 +1,11 @@
 /** Each change of the console takes effect once, as it was shown, and tells its true outcome. */
 import type { Page } from "playwright-core";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { Failure, worker, workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
-import { needs } from "../../needs.js";
-import { openProxy } from "./lossy-proxy.js";
-import { go, press, see, withConsole } from "./visit.js";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { Failure, worker, workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { needs } from "../../needs.ts";
+import { openProxy } from "./lossy-proxy.ts";
+import { go, press, see, withConsole } from "./visit.ts";
 
 describe.runIf(needs("chromium"))("the changes of the console", () => {
   const { visit, client, cluster } = withConsole();

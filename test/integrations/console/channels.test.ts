@@ -1,7 +1,7 @@
 import { beforeAll, describe, test, vi } from "vitest";
-import { worker, workflow } from "../../../sdk/sdk.js";
-import { needs } from "../../needs.js";
-import { checkViews, screens, see, withConsole } from "./visit.js";
+import { worker, workflow } from "../../../sdk/sdk.ts";
+import { needs } from "../../needs.ts";
+import { checkViews, screens, see, withConsole } from "./visit.ts";
 
 const order = workflow("order", { version: 1 }, (p, chan: string) => p.send(chan, "pizza"));
 const courier = workflow("courier", { version: 1 }, (p, chan: string) => p.recv(chan));

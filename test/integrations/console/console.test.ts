@@ -1,11 +1,11 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { Failure, workflow, worker, type WorkerOptions, type RunContext } from "../../../sdk/sdk.js";
-import { receiving, sending, stage } from "./scene.js";
-import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
-import { needs } from "../../needs.js";
+import { createClient } from "../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { Failure, workflow, worker, type WorkerOptions, type RunContext } from "../../../sdk/sdk.ts";
+import { receiving, sending, stage } from "./scene.ts";
+import { checkViews, go, press, screens, see, withConsole } from "./visit.ts";
+import { needs } from "../../needs.ts";
 
 describe.runIf(needs("chromium"))("the console", () => {
   const { visit, client, cluster } = withConsole();

@@ -1,11 +1,11 @@
 /** The console of an embedded node, which demands a token. */
 import { chromium } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { needs } from "../../needs.js";
-import { chromiumPath } from "../clients/chromium.js";
-import { embedded, newProject, start } from "../../e2e/embedded/folders.js";
-import { see } from "./visit.js";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { needs } from "../../needs.ts";
+import { chromiumPath } from "../clients/chromium.ts";
+import { embedded, newProject, start } from "../../e2e/embedded/folders.ts";
+import { see } from "./visit.ts";
 
 test.runIf(needs("chromium"))("the link of slct console signs in, and leaves no token in the address", async () => {
   const { project, dir } = newProject();

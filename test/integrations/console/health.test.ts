@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
-import { hashOf } from "../../../api/access/tokens.js";
-import { worker, workflow } from "../../../sdk/sdk.js";
-import { needs } from "../../needs.js";
-import { go, press, see, withConsole } from "./visit.js";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { worker, workflow } from "../../../sdk/sdk.ts";
+import { needs } from "../../needs.ts";
+import { go, press, see, withConsole } from "./visit.ts";
 
 describe.runIf(needs("chromium"))("the health in the console", () => {
   let dir: string;

@@ -1,12 +1,12 @@
 /** The pages of limits, schedules and workers. */
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { worker, workflow, type WorkerOptions } from "../../../sdk/sdk.js";
-import { demoLimit, demoSchedule, openShop } from "../../../src/cli/local/shop.js";
-import { needs } from "../../needs.js";
-import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
+import { createClient } from "../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { worker, workflow, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { demoLimit, demoSchedule, openShop } from "../../../src/cli/local/shop.ts";
+import { needs } from "../../needs.ts";
+import { checkViews, go, press, screens, see, withConsole } from "./visit.ts";
 
 describe.runIf(needs("chromium"))("the console's pages of limits and schedules", () => {
   const { visit, client, cluster } = withConsole();

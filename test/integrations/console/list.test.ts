@@ -1,9 +1,9 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { worker, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { openShop } from "../../../src/cli/local/shop.js";
-import { needs } from "../../needs.js";
-import { checkViews, go, screens, see, withConsole } from "./visit.js";
+import { worker, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { openShop } from "../../../src/cli/local/shop.ts";
+import { needs } from "../../needs.ts";
+import { checkViews, go, screens, see, withConsole } from "./visit.ts";
 
 const patiently = { timeout: 30_000 };
 const idsIn = (page: Page) => page.locator(".list td:first-child a").allInnerTexts();

@@ -2,11 +2,11 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { worker, workflow, type WorkerOptions } from "../../../sdk/sdk.js";
-import { openShop } from "../../../src/cli/local/shop.js";
-import { needs } from "../../needs.js";
-import { receiving } from "./scene.js";
-import { go, press, see, withConsole } from "./visit.js";
+import { worker, workflow, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { openShop } from "../../../src/cli/local/shop.ts";
+import { needs } from "../../needs.ts";
+import { receiving } from "./scene.ts";
+import { go, press, see, withConsole } from "./visit.ts";
 
 describe.runIf(needs("chromium"))("the page of a run, with the runs of the demo", () => {
   const { visit, client } = withConsole();

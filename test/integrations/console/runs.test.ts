@@ -1,9 +1,9 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Failure, typed, worker, workflow, type WorkerOptions, type RunContext } from "../../../sdk/sdk.js";
-import { openShop } from "../../../src/cli/local/shop.js";
-import { needs } from "../../needs.js";
-import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
+import { Failure, typed, worker, workflow, type WorkerOptions, type RunContext } from "../../../sdk/sdk.ts";
+import { openShop } from "../../../src/cli/local/shop.ts";
+import { needs } from "../../needs.ts";
+import { checkViews, go, press, screens, see, withConsole } from "./visit.ts";
 
 describe.runIf(needs("chromium"))("the console, with the runs of the demo", () => {
   const { visit, client } = withConsole();

@@ -1,5 +1,5 @@
 /** A shop with each kind of finding. */
-import type { Client } from "../../../sdk/client.js";
+import type { Client } from "../../../sdk/client.ts";
 
 export const receiving = (Chan: string) => ({ Selects: [{ ID: "in", Cases: [{ Op: 1 as const, Chan }] }] });
 export const sending = (Chan: string, Data: string) => ({

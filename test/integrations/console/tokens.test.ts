@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { hashOf } from "../../../api/access/tokens.js";
-import { stage } from "./scene.js";
-import { go, press, see, withConsole } from "./visit.js";
-import { needs } from "../../needs.js";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { stage } from "./scene.ts";
+import { go, press, see, withConsole } from "./visit.ts";
+import { needs } from "../../needs.ts";
 
 describe.runIf(needs("chromium"))("the console with tokens", () => {
   let dir: string;

@@ -2,9 +2,9 @@
 import axe from "axe-core";
 import { chromium, type Browser, type BrowserContext, type Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { chromiumPath } from "../clients/chromium.js";
-import { ProcessCluster } from "../../e2e/harness.js";
+import { createClient } from "../../../sdk/client.ts";
+import { chromiumPath } from "../clients/chromium.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
 
 export function withConsole(flags: () => readonly string[] = () => [], nodes = 1) {
   let cluster: ProcessCluster;

@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { hashOf } from "../../../api/access/tokens.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { waitFor } from "../../e2e/harness.js";
-import { background, deployFile, run, scratch, shipped, type Manifest } from "../../deploy/files.js";
-import { needs } from "../../needs.js";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { background, deployFile, run, scratch, shipped, type Manifest } from "../../deploy/files.ts";
+import { needs } from "../../needs.ts";
 
 test.runIf(needs("systemd-analyze"))("systemd accepts the unit", async () => {
   // An unknown setting is only a warning.

@@ -8,10 +8,10 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFile
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, onTestFailed, onTestFinished, test } from "vitest";
-import { createClient, encrypted, typed, worker, workflow } from "../../../sdk/sdk.js";
-import { Site } from "../../e2e/disasters/site.js";
-import { waitFor } from "../../e2e/harness.js";
-import { needs } from "../../needs.js";
+import { createClient, encrypted, typed, worker, workflow } from "../../../sdk/sdk.ts";
+import { Site } from "../../e2e/disasters/site.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { needs } from "../../needs.ts";
 
 type Payment = [run: string, amount: number, key: string];
 

@@ -6,15 +6,15 @@ import { createServer, globalAgent, request as forward } from "node:http";
 import type { AddressInfo, LookupFunction } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
-import { needs } from "../../needs.js";
-import { bytesOf, keysIn, putAll, storeContract, uploadOf } from "../../cluster/object-store/contract.js";
-import { linesIn } from "../../e2e/archive/lines.js";
-import { slct } from "../../e2e/cli/command.js";
-import { printed, useStage } from "../../e2e/cli/stage.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { expectReportSurvives } from "../../e2e/values/killed-halfway.js";
-import { Seaweed } from "./seaweed.js";
+import { openObjectStore } from "../../../cluster/object-store/open.ts";
+import { needs } from "../../needs.ts";
+import { bytesOf, keysIn, putAll, storeContract, uploadOf } from "../../cluster/object-store/contract.ts";
+import { linesIn } from "../../e2e/archive/lines.ts";
+import { slct } from "../../e2e/cli/command.ts";
+import { printed, useStage } from "../../e2e/cli/stage.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { expectReportSurvives } from "../../e2e/values/killed-halfway.ts";
+import { Seaweed } from "./seaweed.ts";
 
 describe.runIf(needs("weed"))("SeaweedFS", () => {
   const { api, client } = useStage();

@@ -4,9 +4,9 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { needs } from "../../needs.js";
-import { printed, useStage } from "../../e2e/cli/stage.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { needs } from "../../needs.ts";
+import { printed, useStage } from "../../e2e/cli/stage.ts";
 
 const page = readFileSync(new URL("../../../docs/backup.md", import.meta.url), "utf8");
 const [, manual = ""] = page.split("\n## Archive\n");

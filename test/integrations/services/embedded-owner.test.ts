@@ -2,11 +2,11 @@
 import { chownSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { openIdentity } from "../../../cluster/disk/identity.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { newEmbeddedNode } from "../../../src/embedded/new-node.js";
-import { needs } from "../../needs.js";
-import { newProject, start } from "../../e2e/embedded/folders.js";
+import { openIdentity } from "../../../cluster/disk/identity.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { newEmbeddedNode } from "../../../src/embedded/new-node.ts";
+import { needs } from "../../needs.ts";
+import { newProject, start } from "../../e2e/embedded/folders.ts";
 
 test.runIf(needs("root"))("it starts no node there, and does not pick the folder by itself", async () => {
   const { project, dir } = newProject();

@@ -6,12 +6,12 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
-import { activity, createClient, worker, workflow } from "../../../sdk/sdk.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { manifestsIn, shipped } from "../../deploy/files.js";
-import { needs } from "../../needs.js";
-import { waitFor } from "../../e2e/harness.js";
-import { startSingleNode } from "../../e2e/single-node.js";
+import { activity, createClient, worker, workflow } from "../../../sdk/sdk.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { manifestsIn, shipped } from "../../deploy/files.ts";
+import { needs } from "../../needs.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { startSingleNode } from "../../e2e/single-node.ts";
 
 interface Trigger {
   readonly type: string;

@@ -6,11 +6,11 @@ import { randomBytes } from "node:crypto";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { needs } from "../../needs.js";
-import { endpointOf, newProject, start } from "../../e2e/embedded/folders.js";
-import { installPacked } from "../../e2e/embedded/packed.js";
-import { Seaweed } from "./seaweed.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { needs } from "../../needs.ts";
+import { endpointOf, newProject, start } from "../../e2e/embedded/folders.ts";
+import { installPacked } from "../../e2e/embedded/packed.ts";
+import { Seaweed } from "./seaweed.ts";
 
 const orders = Array.from({ length: 12 }, (_, n) => `${n + 1}`);
 

@@ -2,11 +2,11 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { start, startsOf } from "../../e2e/embedded/folders.js";
-import { installPacked } from "../../e2e/embedded/packed.js";
-import { waitFor } from "../../e2e/harness.js";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { start, startsOf } from "../../e2e/embedded/folders.ts";
+import { installPacked } from "../../e2e/embedded/packed.ts";
+import { waitFor } from "../../e2e/harness.ts";
 
 let app: string;
 const route = "app/double/route.js";

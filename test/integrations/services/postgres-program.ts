@@ -5,8 +5,8 @@
 import { writeSync } from "node:fs";
 import pg from "pg";
 import { createClient, worker } from "slct/sdk";
-import { relay } from "../../../examples/postgres/outbox.js";
-import { billingWith } from "../../../examples/postgres/shop.js";
+import { relay } from "../../../examples/postgres/outbox.ts";
+import { billingWith } from "../../../examples/postgres/shop.ts";
 
 const [role, endpoints = ""] = process.argv.slice(2);
 const pool = new pg.Pool();

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "../../deploy/files.js";
-import { waitFor } from "../../e2e/harness.js";
+import { run } from "../../deploy/files.ts";
+import { waitFor } from "../../e2e/harness.ts";
 
 export interface Postgres {
   /** The variables with which a client reaches it. */

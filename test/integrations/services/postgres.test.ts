@@ -2,17 +2,17 @@
 import { randomUUID } from "node:crypto";
 import pg from "pg";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { commitOnce } from "../../../examples/postgres/once.js";
-import { relay, sendAgain, startOnCommit } from "../../../examples/postgres/outbox.js";
-import { billing, billingWith, placeOrder, tables } from "../../../examples/postgres/shop.js";
-import { inTransaction } from "../../../examples/postgres/transaction.js";
-import { createClient, worker, type Client, type Interceptor } from "../../../sdk/sdk.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { run } from "../../deploy/files.js";
-import { needs } from "../../needs.js";
-import { waitFor } from "../../e2e/harness.js";
-import { startSingleNode } from "../../e2e/single-node.js";
-import { startPostgres, type Postgres } from "./postgres-server.js";
+import { commitOnce } from "../../../examples/postgres/once.ts";
+import { relay, sendAgain, startOnCommit } from "../../../examples/postgres/outbox.ts";
+import { billing, billingWith, placeOrder, tables } from "../../../examples/postgres/shop.ts";
+import { inTransaction } from "../../../examples/postgres/transaction.ts";
+import { createClient, worker, type Client, type Interceptor } from "../../../sdk/sdk.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { run } from "../../deploy/files.ts";
+import { needs } from "../../needs.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { startSingleNode } from "../../e2e/single-node.ts";
+import { startPostgres, type Postgres } from "./postgres-server.ts";
 
 let postgres: Postgres;
 const isOpen = "sent_at IS NULL AND error IS NULL";

@@ -1,7 +1,7 @@
 /** `slct.embed` in Python. */
 import { test } from "vitest";
-import { needs } from "../../needs.js";
-import { pytest, pytestOptions } from "../clients/pytest.js";
+import { needs } from "../../needs.ts";
+import { pytest, pytestOptions } from "../clients/pytest.ts";
 
 test.runIf(needs("python3.11"))("Python 3.11", pytestOptions, () =>
   pytest(["python3.11", "-m", "pytest", "python/tests/embedding.py"]),

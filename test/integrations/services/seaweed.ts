@@ -8,8 +8,8 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AwsClient } from "aws4fetch";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
-import { waitFor } from "../../e2e/harness.js";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { waitFor } from "../../e2e/harness.ts";
 
 const startMsMax = 55_000;
 const parts = ["s3", "master", "volume", "filer"];

@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { needs } from "../../needs.js";
-import { Cutter } from "../../stories/cutter.js";
-import { Play } from "../../stories/play.js";
-import { reference, Stage, type Setup } from "../../stories/stage.js";
-import { needsOwnProgram, readStories } from "../../stories/story.js";
-import { ProcessCluster } from "../../e2e/harness.js";
+import { needs } from "../../needs.ts";
+import { Cutter } from "../../stories/cutter.ts";
+import { Play } from "../../stories/play.ts";
+import { reference, Stage, type Setup } from "../../stories/stage.ts";
+import { needsOwnProgram, readStories } from "../../stories/story.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
 
 const ways = ["plain", "with replays", "with new sessions"] as const;
 const python = (version: string) => [`python${version}`, "python/tests/stories.py"];

@@ -2,13 +2,13 @@
  * Plays fixed seeds of the ledger (tools/ledger/README.md), and the cases of the faults that it has found.
  */
 import { expect, test } from "vitest";
-import { drawChannelCase } from "../../../tools/ledger/draw/channels.js";
-import { drawCase, drawUpgradeCase } from "../../../tools/ledger/draw/draw.js";
-import { explain, trialOf } from "../../../tools/ledger/ledger.js";
-import { reportOf } from "../../../tools/ledger/report.js";
-import { releases } from "../../migrations/sdks.js";
-import { seedsFrom } from "../../seeds.js";
-import { faults } from "../faults.js";
+import { drawChannelCase } from "../../../tools/ledger/draw/channels.ts";
+import { drawCase, drawUpgradeCase } from "../../../tools/ledger/draw/draw.ts";
+import { explain, trialOf } from "../../../tools/ledger/ledger.ts";
+import { reportOf } from "../../../tools/ledger/report.ts";
+import { releases } from "../../migrations/sdks.ts";
+import { seedsFrom } from "../../seeds.ts";
+import { faults } from "../faults.ts";
 
 /** To shrink a case, the test plays about a hundred smaller ones. */
 const timeout = 600_000;

@@ -3,12 +3,12 @@
  * correct, and must then object to a falsified copy of it.
  */
 import { expect, test } from "vitest";
-import type { Action, Block, Program, Statement } from "../../../tools/ledger/case.js";
-import { History, type Change, type Event } from "../../../tools/ledger/history.js";
-import { judge, ruleNames, type RuleName } from "../../../tools/ledger/judge.js";
-import { trialOf } from "../../../tools/ledger/ledger.js";
-import { releases } from "../../migrations/sdks.js";
-import { faults } from "../faults.js";
+import type { Action, Block, Program, Statement } from "../../../tools/ledger/case.ts";
+import { History, type Change, type Event } from "../../../tools/ledger/history.ts";
+import { judge, ruleNames, type RuleName } from "../../../tools/ledger/judge.ts";
+import { trialOf } from "../../../tools/ledger/ledger.ts";
+import { releases } from "../../migrations/sdks.ts";
+import { faults } from "../faults.ts";
 
 /** Gives the event that the judge gets in place of the true one, or undefined to leave that as it is. */
 type Falsify = (event: Event) => Event | undefined;

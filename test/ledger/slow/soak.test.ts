@@ -1,10 +1,10 @@
 /** The rules accept the cases of the soak test, and object if a fault is planted in one. */
 import { expect, onTestFinished, test } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
-import { Ledger } from "../../../tools/soak/ledger/ledger.js";
-import { outsideOf, type Call } from "../../../tools/soak/ledger/link.js";
-import { ledgerDefinitions } from "../../../tools/soak/ledger/workflows.js";
+import type { Client } from "../../../sdk/client.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
+import { Ledger } from "../../../tools/soak/ledger/ledger.ts";
+import { outsideOf, type Call } from "../../../tools/soak/ledger/link.ts";
+import { ledgerDefinitions } from "../../../tools/soak/ledger/workflows.ts";
 
 interface Fault {
   readonly client?: (client: Client) => Partial<Client>;

@@ -3,7 +3,7 @@
  * Child processes load this module through `NODE_OPTIONS`.
  */
 import { pathToFileURL } from "node:url";
-import { builtFile } from "../../../src/cli/local/project.js";
+import { builtFile } from "../../../src/cli/local/project.ts";
 
 export const recordedAt = "2027-01-05T00:00:00Z";
 export const openedAt = "2027-01-06T00:00:00Z";

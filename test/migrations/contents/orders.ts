@@ -5,8 +5,8 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import type * as sdk from "../../../sdk/sdk.js";
-import { waitFor } from "../../e2e/harness.js";
+import type * as sdk from "../../../sdk/sdk.ts";
+import { waitFor } from "../../e2e/harness.ts";
 
 /** The contents of `cluster.json` beside the archive. */
 export interface Recorded {

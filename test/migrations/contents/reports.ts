@@ -3,7 +3,7 @@
  * The workflow runs with the SDK of 0.4.0 and with later ones.
  */
 import { join } from "node:path";
-import type * as sdk from "../../../sdk/sdk.js";
+import type * as sdk from "../../../sdk/sdk.ts";
 
 /** It stands for the folder of the site in `endpoint.json`, which has the absolute paths of the stores. */
 export const siteMark = "{site}";

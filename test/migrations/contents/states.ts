@@ -3,9 +3,9 @@
  *
  * The names are in many scripts, and the longest have 512 bytes, which is the limit. All waits end in the year 2100.
  */
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import { namesOfPeople } from "../../../tools/names.js";
-import type { ProcessCluster } from "../../e2e/harness.js";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import { namesOfPeople } from "../../../tools/names.ts";
+import type { ProcessCluster } from "../../e2e/harness.ts";
 
 export const farAhead = "2100-01-01T00:00:00Z";
 

@@ -2,13 +2,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { decodeEntry } from "../../../cluster/codec.js";
-import { SegmentLog } from "../../../cluster/log/segment-log.js";
-import type { Store } from "../../../cluster/storage.js";
-import type { Entry } from "../../../select/command.js";
-import type { MapView } from "../../../select/view.js";
-import { openCluster } from "../../../src/cli/local/cluster-file.js";
-import { recordedBy, unpack } from "../fixtures.js";
+import { decodeEntry } from "../../../cluster/codec.ts";
+import { SegmentLog } from "../../../cluster/log/segment-log.ts";
+import type { Store } from "../../../cluster/storage.ts";
+import type { Entry } from "../../../select/command.ts";
+import type { MapView } from "../../../select/view.ts";
+import { openCluster } from "../../../src/cli/local/cluster-file.ts";
+import { recordedBy, unpack } from "../fixtures.ts";
 
 const bytesMax = 64 * 1024 * 1024;
 

@@ -2,16 +2,16 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { VersionedMachine } from "../../../migrations/machine.js";
-import { frozenVersion, versionIn } from "../../../migrations/version.js";
-import { loadIndexes } from "../../../cluster/store/load-indexes.js";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import type { Command } from "../../../select/command.js";
-import { keys } from "../../../select/keys.js";
-import type { Meta } from "../../../select/types.js";
-import { MapView } from "../../../select/view.js";
-import { logOf, stepsOf } from "../../select/run.js";
-import { storeOf } from "./logs.js";
+import { VersionedMachine } from "../../../migrations/machine.ts";
+import { frozenVersion, versionIn } from "../../../migrations/version.ts";
+import { loadIndexes } from "../../../cluster/store/load-indexes.ts";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import type { Command } from "../../../select/command.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Meta } from "../../../select/types.ts";
+import { MapView } from "../../../select/view.ts";
+import { logOf, stepsOf } from "../../select/run.ts";
+import { storeOf } from "./logs.ts";
 
 test("the frozen engine is that of release 0.5.0, which freeze.ts rebuilds", () => {
   const bytes = readFileSync(new URL("../../../migrations/engine-4.js", import.meta.url));

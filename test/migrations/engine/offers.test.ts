@@ -1,17 +1,17 @@
 /** The offers that the frozen engine has stored follow today's rules after the rise, and keep their order. */
 import { expect, test } from "vitest";
-import { VersionedMachine } from "../../../migrations/machine.js";
-import { refuseNewerFields } from "../../../migrations/newer-fields.js";
-import { frozenVersion } from "../../../migrations/version.js";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import type { PutCommand } from "../../../select/command.js";
-import { keys } from "../../../select/keys.js";
-import type { State } from "../../../select/types.js";
-import { MapView } from "../../../select/view.js";
-import { checkInvariants, readRecords } from "../../../tools/sim/model/checks/invariants.js";
-import { parseCommand } from "../../select/command.js";
-import { fromRaw } from "../../select/print.js";
-import { Session } from "../../select/session.js";
+import { VersionedMachine } from "../../../migrations/machine.ts";
+import { refuseNewerFields } from "../../../migrations/newer-fields.ts";
+import { frozenVersion } from "../../../migrations/version.ts";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import type { PutCommand } from "../../../select/command.ts";
+import { keys } from "../../../select/keys.ts";
+import type { State } from "../../../select/types.ts";
+import { MapView } from "../../../select/view.ts";
+import { checkInvariants, readRecords } from "../../../tools/sim/model/checks/invariants.ts";
+import { parseCommand } from "../../select/command.ts";
+import { fromRaw } from "../../select/print.ts";
+import { Session } from "../../select/session.ts";
 
 const names = new Session();
 

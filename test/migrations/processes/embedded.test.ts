@@ -6,17 +6,17 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import { typed, worker, workflow } from "../../../sdk/sdk.js";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import type { Endpoint } from "../../../src/embedded/endpoint-file.js";
-import { needs } from "../../needs.js";
-import { waitFor } from "../../e2e/harness.js";
-import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../contents/reports.js";
-import { openedAt, setClock } from "../contents/clock.js";
-import { has, hasValuesFile, releases, unpack } from "../fixtures.js";
-import { embedded, endpointOf, newProject } from "../../e2e/embedded/folders.js";
+import type { Client } from "../../../sdk/client.ts";
+import { typed, worker, workflow } from "../../../sdk/sdk.ts";
+import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import type { Endpoint } from "../../../src/embedded/endpoint-file.ts";
+import { needs } from "../../needs.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../contents/reports.ts";
+import { openedAt, setClock } from "../contents/clock.ts";
+import { has, hasValuesFile, releases, unpack } from "../fixtures.ts";
+import { embedded, endpointOf, newProject } from "../../e2e/embedded/folders.ts";
 
 interface Verified {
   readonly Index: number;

@@ -6,15 +6,15 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { channelOf, closed, farAhead, held, limited, pathOf, states, stock } from "../contents/states.js";
-import { needs } from "../../needs.js";
-import { openedAt, setClock } from "../contents/clock.js";
-import { fixtureOf, has, moveToFreePorts, releases, unpack } from "../fixtures.js";
+import { createClient } from "../../../sdk/client.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { channelOf, closed, farAhead, held, limited, pathOf, states, stock } from "../contents/states.ts";
+import { needs } from "../../needs.ts";
+import { openedAt, setClock } from "../contents/clock.ts";
+import { fixtureOf, has, moveToFreePorts, releases, unpack } from "../fixtures.ts";
 
 interface State {
   readonly ID: string;

@@ -1,13 +1,13 @@
 /** Writes `cluster.tar.gz` and `cluster.json`: three nodes that are killed one after the other, with runs in flight. */
 import { writeFileSync } from "node:fs";
-import type { Client } from "../../../sdk/client.js";
-import { openCluster } from "../../../src/cli/local/cluster-file.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { ProcessCluster, waitFor } from "../../e2e/harness.js";
-import { agreedHash } from "../../e2e/replicas.js";
-import { lastBegun, openReceiver, ordersOf, packs, receiverUrl, rounds, type Recorded } from "../contents/orders.js";
-import { fixtureOf, has } from "../fixtures.js";
-import type { Release } from "./release.js";
+import type { Client } from "../../../sdk/client.ts";
+import { openCluster } from "../../../src/cli/local/cluster-file.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
+import { agreedHash } from "../../e2e/replicas.ts";
+import { lastBegun, openReceiver, ordersOf, packs, receiverUrl, rounds, type Recorded } from "../contents/orders.ts";
+import { fixtureOf, has } from "../fixtures.ts";
+import type { Release } from "./release.ts";
 
 interface Scene {
   readonly version: string;

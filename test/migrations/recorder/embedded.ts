@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Client } from "../../../sdk/client.js";
-import type { embed, Embedded, EmbedOptions } from "../../../src/embedded/embed.js";
-import { waitFor } from "../../e2e/harness.js";
-import { keepTimes, largeBytes, largeText, pathsIn, reportOf, siteMark } from "../contents/reports.js";
-import { has, hasValuesFile } from "../fixtures.js";
-import type { Release } from "./release.js";
+import type { Client } from "../../../sdk/client.ts";
+import type { embed, Embedded, EmbedOptions } from "../../../src/embedded/embed.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { keepTimes, largeBytes, largeText, pathsIn, reportOf, siteMark } from "../contents/reports.ts";
+import { has, hasValuesFile } from "../fixtures.ts";
+import type { Release } from "./release.ts";
 
 type Slct = (...args: string[]) => string;
 

@@ -9,7 +9,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { build, type Plugin } from "esbuild";
-import { projectDir } from "../../../src/cli/local/project.js";
+import { projectDir } from "../../../src/cli/local/project.ts";
 
 const [checkout = ""] = process.argv.slice(2);
 const { version } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { version: string };

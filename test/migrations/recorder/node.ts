@@ -2,13 +2,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { openCluster } from "../../../src/cli/local/cluster-file.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { spendRate, writeLimits, writeOthers, writeStates } from "../contents/states.js";
-import { fixtureOf, has } from "../fixtures.js";
-import type { Release } from "./release.js";
+import { openCluster } from "../../../src/cli/local/cluster-file.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { spendRate, writeLimits, writeOthers, writeStates } from "../contents/states.ts";
+import { fixtureOf, has } from "../fixtures.ts";
+import type { Release } from "./release.ts";
 
 /** The options allow at most 11 years. The stored data must not expire earlier. */
 const longMs = String(100_000 * 3_600_000);

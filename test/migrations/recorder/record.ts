@@ -7,12 +7,12 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { recordedAt, setClock } from "../contents/clock.js";
-import { fixtureOf, has } from "../fixtures.js";
-import { recordCluster } from "./cluster.js";
-import { recordEmbedded } from "./embedded.js";
-import { recordNode } from "./node.js";
-import { openRelease } from "./release.js";
+import { recordedAt, setClock } from "../contents/clock.ts";
+import { fixtureOf, has } from "../fixtures.ts";
+import { recordCluster } from "./cluster.ts";
+import { recordEmbedded } from "./embedded.ts";
+import { recordNode } from "./node.ts";
+import { openRelease } from "./release.ts";
 
 const [checkout = "", ...wanted] = process.argv.slice(2);
 setClock(recordedAt);

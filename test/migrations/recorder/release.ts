@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { createClient } from "../../../sdk/client.js";
-import type * as sdk from "../../../sdk/sdk.js";
-import { fixtureOf } from "../fixtures.js";
+import type { createClient } from "../../../sdk/client.ts";
+import type * as sdk from "../../../sdk/sdk.ts";
+import { fixtureOf } from "../fixtures.ts";
 
 type Sdk = typeof sdk & { readonly createClient: typeof createClient };
 

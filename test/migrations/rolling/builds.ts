@@ -1,12 +1,12 @@
 /** The two builds of a rolling upgrade: the frozen one of the previous release, and today's. */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type * as ai from "../../../sdk/ai.js";
-import type * as chat from "../../../sdk/ai/chat.js";
-import type * as schedules from "../../../sdk/schedules.js";
-import type * as sdk from "../../../sdk/sdk.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import type * as embedded from "../../../src/embedded/embed.js";
+import type * as ai from "../../../sdk/ai.ts";
+import type * as chat from "../../../sdk/ai/chat.ts";
+import type * as schedules from "../../../sdk/schedules.ts";
+import type * as sdk from "../../../sdk/sdk.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import type * as embedded from "../../../src/embedded/embed.ts";
 
 export type Version = "previous" | "today";
 export type Release = typeof sdk & typeof schedules & typeof embedded;

@@ -4,14 +4,14 @@
  * client of 0.5.0 continue in the new cluster version for a while.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import { createClient } from "../../../sdk/client.js";
-import { waitFor } from "../../e2e/harness.js";
-import { needs } from "../../needs.js";
-import type { Version } from "./builds.js";
-import { effectsOf, expectAllTicks } from "./effects.js";
-import { Site } from "./site.js";
-import { replaceNode, startPrograms, untilClusterVersion } from "./upgrade.js";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import { createClient } from "../../../sdk/client.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { needs } from "../../needs.ts";
+import type { Version } from "./builds.ts";
+import { effectsOf, expectAllTicks } from "./effects.ts";
+import { Site } from "./site.ts";
+import { replaceNode, startPrograms, untilClusterVersion } from "./upgrade.ts";
 
 const ids = ["n1", "n2", "n3"];
 const previousVersion = 4;

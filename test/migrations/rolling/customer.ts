@@ -3,9 +3,9 @@ import { deepStrictEqual, rejects } from "node:assert";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setInterval } from "node:timers/promises";
-import type { Client } from "../../../sdk/client.js";
-import { receiptLength, shopOf, tickEveryMs, type Shop } from "./shop.js";
-import type { Release } from "./builds.js";
+import type { Client } from "../../../sdk/client.ts";
+import { receiptLength, shopOf, tickEveryMs, type Shop } from "./shop.ts";
+import type { Release } from "./builds.ts";
 
 /** Lets runs that wait go on, and checks their ends. */
 type Finish = () => Promise<unknown>;

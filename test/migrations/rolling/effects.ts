@@ -1,9 +1,9 @@
 /** Judges the side effects that the programs of a site have written. */
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { namespace, packersMax, tickEveryMs } from "./shop.js";
-import type { Site } from "./site.js";
+import { createClient } from "../../../sdk/client.ts";
+import { namespace, packersMax, tickEveryMs } from "./shop.ts";
+import type { Site } from "./site.ts";
 
 function linesOf(site: Site, name: string): string[] {
   return readFileSync(site.file(name), "utf8").trimEnd().split("\n");

@@ -8,8 +8,8 @@
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { largeText, pathsIn } from "../contents/reports.js";
-import { sdkOf, type Version } from "./builds.js";
+import { largeText, pathsIn } from "../contents/reports.ts";
+import { sdkOf, type Version } from "./builds.ts";
 
 const [version = "", site = ""] = process.argv.slice(2);
 const release = await sdkOf(version as Version);

@@ -2,12 +2,12 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { waitFor } from "../../e2e/harness.js";
-import { pathsIn } from "../contents/reports.js";
-import { embedded, newProject, start } from "../../e2e/embedded/folders.js";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import { waitFor } from "../../e2e/harness.ts";
+import { pathsIn } from "../contents/reports.ts";
+import { embedded, newProject, start } from "../../e2e/embedded/folders.ts";
 
 const program = join(projectDir, "dist/test/migrations/rolling/embedded-orders.js");
 

@@ -2,10 +2,10 @@
 import { deepStrictEqual, ok, rejects } from "node:assert";
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Client } from "../../../sdk/client.js";
-import type { Story } from "./customer.js";
-import { largeText } from "../contents/reports.js";
-import type { Release } from "./builds.js";
+import type { Client } from "../../../sdk/client.ts";
+import type { Story } from "./customer.ts";
+import { largeText } from "../contents/reports.ts";
+import type { Release } from "./builds.ts";
 
 type Workflows = ReturnType<typeof workflowsOf>;
 

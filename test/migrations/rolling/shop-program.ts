@@ -3,11 +3,11 @@
  *
  * It sends a message when it is ready, and a customer sends one after each command.
  */
-import { sdkOf, type Version } from "./builds.js";
-import { Customer, type Command } from "./customer.js";
-import { openPayments } from "./payments.js";
-import { namespace, patience, shopOf } from "./shop.js";
-import { openSupport } from "./support.js";
+import { sdkOf, type Version } from "./builds.ts";
+import { Customer, type Command } from "./customer.ts";
+import { openPayments } from "./payments.ts";
+import { namespace, patience, shopOf } from "./shop.ts";
+import { openSupport } from "./support.ts";
 
 const [role, version, dir = "", ...endpoints] = process.argv.slice(2);
 const release = await sdkOf(version as Version);

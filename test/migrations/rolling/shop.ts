@@ -1,8 +1,8 @@
 /** An application with objects, activities, flows, limits and a schedule. */
 import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
-import type * as sdk from "../../../sdk/sdk.js";
-import type { Release } from "./builds.js";
+import type * as sdk from "../../../sdk/sdk.ts";
+import type { Release } from "./builds.ts";
 
 export type Shop = ReturnType<typeof shopOf>;
 

@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Agent, setGlobalDispatcher } from "undici";
 import { expect, vi } from "vitest";
-import { hashOf } from "../../../api/access/tokens.js";
-import { openCluster } from "../../../src/cli/local/cluster-file.js";
-import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { builtFile } from "../../../src/cli/local/project.js";
-import { ProcessCluster } from "../../e2e/harness.js";
-import { mainOf, pythonPathOf, type Version } from "./builds.js";
-import type { Command } from "./customer.js";
-import { namespace } from "./shop.js";
+import { hashOf } from "../../../api/access/tokens.ts";
+import { openCluster } from "../../../src/cli/local/cluster-file.ts";
+import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import { ProcessCluster } from "../../e2e/harness.ts";
+import { mainOf, pythonPathOf, type Version } from "./builds.ts";
+import type { Command } from "./customer.ts";
+import { namespace } from "./shop.ts";
 
 export interface Program {
   /** @throws Error with the output of the program, if it has ended */

@@ -4,14 +4,14 @@ import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jsonSchema, tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
-import type { Client } from "../../../sdk/client.js";
-import type { WorkerOptions } from "../../../sdk/sdk.js";
-import { poll } from "../../../src/cli/local/cluster-status.js";
-import { call, finish, say, streamOf } from "../../sdk/ai/script.js";
-import { approvalOf, openPage, partsOf } from "../../e2e/chat/open-page.js";
-import { chatSdkOf, type ChatRelease, type Version } from "./builds.js";
-import type { Story } from "./customer.js";
-import { namespace, patience } from "./shop.js";
+import type { Client } from "../../../sdk/client.ts";
+import type { WorkerOptions } from "../../../sdk/sdk.ts";
+import { poll } from "../../../src/cli/local/cluster-status.ts";
+import { call, finish, say, streamOf } from "../../sdk/ai/script.ts";
+import { approvalOf, openPage, partsOf } from "../../e2e/chat/open-page.ts";
+import { chatSdkOf, type ChatRelease, type Version } from "./builds.ts";
+import type { Story } from "./customer.ts";
+import { namespace, patience } from "./shop.ts";
 
 type Workflows = ReturnType<typeof workflowsOf>;
 

@@ -1,11 +1,11 @@
 /** The steps of a rolling upgrade of a site. */
 import { expect, onTestFailed } from "vitest";
-import { waitFor } from "../../e2e/harness.js";
-import { agreedHash } from "../../e2e/replicas.js";
-import type { Version } from "./builds.js";
-import type { Command } from "./customer.js";
-import { expectEffects } from "./effects.js";
-import type { Site } from "./site.js";
+import { waitFor } from "../../e2e/harness.ts";
+import { agreedHash } from "../../e2e/replicas.ts";
+import type { Version } from "./builds.ts";
+import type { Command } from "./customer.ts";
+import { expectEffects } from "./effects.ts";
+import type { Site } from "./site.ts";
 
 export async function untilClusterVersion(site: Site, version: number): Promise<void> {
   const agreed = async () => (await site.cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;

@@ -1,7 +1,7 @@
 /** Reads and writes the file with the recorded runs of a release. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import type { Relay, Story, World } from "../../sdk/takeover/relay.js";
+import type { Relay, Story, World } from "../../sdk/takeover/relay.ts";
 
 /** The cluster version that the nodes of each release have. */
 export const clusterVersions = { "0.1.0": 1, "0.2.0": 2, "0.3.0": 2, "0.4.0": 3, "0.5.0": 4 } as const;

@@ -1,9 +1,9 @@
 /** Runs whose code has seen a behaviour that has changed since, and runs that lack notes which a repair needs. */
 import { expect } from "vitest";
-import type { RunContext } from "../../../sdk/sdk.js";
-import { failureOf } from "../../sdk/cluster-fixture.js";
-import { firsts, gives, id } from "../../sdk/takeover/stories.js";
-import type { RecordedStory } from "./fixtures.js";
+import type { RunContext } from "../../../sdk/sdk.ts";
+import { failureOf } from "../../sdk/cluster-fixture.ts";
+import { firsts, gives, id } from "../../sdk/takeover/stories.ts";
+import type { RecordedStory } from "./fixtures.ts";
 
 const minute: string = "1M";
 

@@ -3,13 +3,13 @@
  */
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { Command } from "../../../select/command.js";
-import type { Machine } from "../../../select/machine.js";
-import type { Meta } from "../../../select/types.js";
-import type { MapView } from "../../../select/view.js";
-import type { MemoryNode } from "../../../src/testing/memory-node.js";
-import type { TestCluster } from "../../../src/testing/testing.js";
-import { Stage, type Sdk } from "../../sdk/takeover/relay.js";
+import type { Command } from "../../../select/command.ts";
+import type { Machine } from "../../../select/machine.ts";
+import type { Meta } from "../../../select/types.ts";
+import type { MapView } from "../../../select/view.ts";
+import type { MemoryNode } from "../../../src/testing/memory-node.ts";
+import type { TestCluster } from "../../../src/testing/testing.ts";
+import { Stage, type Sdk } from "../../sdk/takeover/relay.ts";
 import {
   clusterVersions,
   writeFixture,
@@ -17,8 +17,8 @@ import {
   type Moment,
   type Release,
   type RecordedStory,
-} from "./fixtures.js";
-import { recordedStories } from "./stories.js";
+} from "./fixtures.ts";
+import { recordedStories } from "./stories.ts";
 
 /** The modules of 0.5.0 that play the node. Its engine has the exact rules of the cluster versions 1 to 4. */
 interface Engine {

@@ -3,14 +3,14 @@ import { tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { expect } from "vitest";
 import { z } from "zod";
-import type { Json, RunContext, StepContext, StepInput } from "../../../sdk/sdk.js";
-import { openPage, partsOf } from "../../e2e/chat/open-page.js";
-import { call, finish, say, scripted, streamOf } from "../../sdk/ai/script.js";
-import { failureOf, listOf } from "../../sdk/cluster-fixture.js";
-import type { Scene } from "../../sdk/takeover/relay.js";
-import { done, firsts, gives, id, mendAndRetry, stories } from "../../sdk/takeover/stories.js";
-import type { RecordedStory, Release } from "./fixtures.js";
-import { quirkStories } from "./quirks.js";
+import type { Json, RunContext, StepContext, StepInput } from "../../../sdk/sdk.ts";
+import { openPage, partsOf } from "../../e2e/chat/open-page.ts";
+import { call, finish, say, scripted, streamOf } from "../../sdk/ai/script.ts";
+import { failureOf, listOf } from "../../sdk/cluster-fixture.ts";
+import type { Scene } from "../../sdk/takeover/relay.ts";
+import { done, firsts, gives, id, mendAndRetry, stories } from "../../sdk/takeover/stories.ts";
+import type { RecordedStory, Release } from "./fixtures.ts";
+import { quirkStories } from "./quirks.ts";
 
 const firstReleases: Readonly<Record<string, Release>> = {
   "signals and promises": "0.2.0",

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { SegmentLog } from "../../../cluster/log/segment-log.js";
-import { Replay } from "../../../cluster/backup/offline/replay.js";
-import { LevelStore } from "../../../cluster/store/level-store.js";
-import { openCluster } from "../../../src/cli/local/cluster-file.js";
-import { needs } from "../../needs.js";
-import { recordedBy, releases, unpack } from "../fixtures.js";
+import { SegmentLog } from "../../../cluster/log/segment-log.ts";
+import { Replay } from "../../../cluster/backup/offline/replay.ts";
+import { LevelStore } from "../../../cluster/store/level-store.ts";
+import { openCluster } from "../../../src/cli/local/cluster-file.ts";
+import { needs } from "../../needs.ts";
+import { recordedBy, releases, unpack } from "../fixtures.ts";
 
 const bytesMax = 1024 * 1024;
 

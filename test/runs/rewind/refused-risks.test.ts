@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { refusalText } from "../../../runs/requests/rewind/refused-risks.js";
+import { refusalText } from "../../../runs/requests/rewind/refused-risks.ts";
 
 const risk = (name: string | number) => ({ why: `Risk ${name}.`, ways: `Avoid ${name}.` });
 const first = 'Risk a. Avoid a. To accept this risk, give "force".';

@@ -1,8 +1,8 @@
 /** A bank that is down until a repair, and a workflow `main` that the tests of rewinds repair. */
 import { beforeEach } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import { Failure, workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+import type { Client } from "../../../sdk/client.ts";
+import { Failure, workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
 
 export type Code = (p: RunContext) => PromiseLike<unknown>;
 

@@ -1,9 +1,9 @@
 /** No repair of a batch, a debounce, a schedule or an object repeats or loses an event. */
 import { beforeEach, expect, test } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { batch, debounce, Failure, object, packed, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+import type { Client } from "../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { batch, debounce, Failure, object, packed, typed, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** A retry continues a child that the code has given an `id`, or deletes it so that it can start again. */
 import { beforeEach, expect, test } from "vitest";
-import { Failure, object, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { Failure, object, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

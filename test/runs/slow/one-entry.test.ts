@@ -1,8 +1,8 @@
 /** In cluster version 3, each change of a run is one entry, and what cannot outlive a run ends with it. */
 import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { activity, encrypted, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,9 +1,9 @@
 /** A retry or a fork reads only the beginning of a long journal as it is. It decides as if it had read all of it. */
 import { expect, test } from "vitest";
-import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import { Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, failureOf, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { pass, startWorker } from "../fixture.js";
+import type { JournalEntry, RunningData } from "../../../runs/format/run.ts";
+import { Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { pass, startWorker } from "../fixture.ts";
 
 useTestCluster();
 

@@ -1,13 +1,13 @@
 /** What a run, its timeline, a list and the diagnostics say of a wait at a limit. */
-import { define } from "../../../sdk/workflow/definition.js";
+import { define } from "../../../sdk/workflow/definition.ts";
 import { describe, expect, test } from "vitest";
-import { limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.js";
-import { encrypted } from "../../../sdk/client.js";
-import type { Definition } from "../../../sdk/sdk.js";
-import { readFacts } from "../../../src/cli/why/facts.js";
-import { whyText } from "../../../src/cli/why/text.js";
-import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { pass, recordsOf } from "../fixture.js";
+import { limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.ts";
+import { encrypted } from "../../../sdk/client.ts";
+import type { Definition } from "../../../sdk/sdk.ts";
+import { readFacts } from "../../../src/cli/why/facts.ts";
+import { whyText } from "../../../src/cli/why/text.ts";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { pass, recordsOf } from "../fixture.ts";
 
 const limitOf = async (id: string) => (await cluster.client.run(id).get()).Limit;
 const findings = async () => (await cluster.client.listFindings({ older: "1s" })).Findings;

@@ -1,9 +1,9 @@
 /** A dry run counts all its work, and a repair that names its plan does nothing else. */
 import { beforeEach, expect, test } from "vitest";
-import { summed } from "../../../runs/views/totals.js";
-import type { Client, RetryOut } from "../../../sdk/client.js";
-import { Failure, packed, workflow } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { summed } from "../../../runs/views/totals.ts";
+import type { Client, RetryOut } from "../../../sdk/client.ts";
+import { Failure, packed, workflow } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** The options `force`, `accept` and `dropSignals` reach the rewind from the client, from a handle and over HTTP. */
 import { beforeEach, expect, test } from "vitest";
-import { effectSentences } from "../../../runs/views/repair-text.js";
-import { Failure, typed, workflow } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { effectSentences } from "../../../runs/views/repair-text.ts";
+import { Failure, typed, workflow } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,13 +1,13 @@
 /** Repairs under the same ID. one-entry.test.ts has their repetitions, and the reset of an open run. */
 import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
-import { repairsMax, repairText } from "../../../runs/format/repairs/repair.js";
-import type { Client } from "../../../sdk/client.js";
-import { object, activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.js";
-import type { RunContext, StepContext } from "../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { pass, recordsOf, startWorker } from "../fixture.js";
-import type { Fetch } from "../../../sdk/client.js";
+import { repairsMax, repairText } from "../../../runs/format/repairs/repair.ts";
+import type { Client } from "../../../sdk/client.ts";
+import { object, activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.ts";
+import type { RunContext, StepContext } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { pass, recordsOf, startWorker } from "../fixture.ts";
+import type { Fetch } from "../../../sdk/client.ts";
 
 useTestCluster();
 

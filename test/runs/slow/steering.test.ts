@@ -1,8 +1,8 @@
 /** Starting by name, terminating, forking, previews of retries, lists and actions by filter. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, failureOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { pass, recordsOf, startWorker, work } from "../fixture.js";
+import { activity, Failure, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, until, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { pass, recordsOf, startWorker, work } from "../fixture.ts";
 
 useTestCluster();
 

@@ -1,11 +1,11 @@
 /** What a run shows of itself, while it goes on and after its end. */
 import { expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
-import type * as sdk from "../../../sdk/sdk.js";
-import type { RecordOut, TimelineOut } from "../../../sdk/client.js";
-import { checkTranscript } from "../../datadriven.js";
-import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { pass, recordsOf, startWorker, timelineText, work } from "../fixture.js";
+import { activity, encrypted, Failure, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import type * as sdk from "../../../sdk/sdk.ts";
+import type { RecordOut, TimelineOut } from "../../../sdk/client.ts";
+import { checkTranscript } from "../../datadriven.ts";
+import { cluster, useTestCluster } from "../../sdk/cluster-fixture.ts";
+import { pass, recordsOf, startWorker, timelineText, work } from "../fixture.ts";
 
 useTestCluster();
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { NodeId } from "../../../raft/types.js";
-import { T, Timeline } from "../timeline.js";
+import type { NodeId } from "../../../raft/types.ts";
+import { T, Timeline } from "../timeline.ts";
 
 const seeds = Array.from({ length: 12 }, (_, at) => at + 1);
 

@@ -5,7 +5,7 @@
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { beforeAll, expect, test } from "vitest";
-import { checkOptions } from "../../../sdk/ai/agent/options.js";
+import { checkOptions } from "../../../sdk/ai/agent/options.ts";
 
 const source = `
   import type { PrepareStepFunction, PrepareStepResult, StepResult, streamText, TimeoutConfiguration } from "ai";

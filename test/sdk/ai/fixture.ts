@@ -2,10 +2,10 @@
 import { inspect } from "node:util";
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 import { expect, onTestFinished, vi } from "vitest";
-import type { Client, Json } from "../../../sdk/client.js";
-import { workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
-import { streamOf } from "./script.js";
+import type { Client, Json } from "../../../sdk/client.ts";
+import { workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
+import { streamOf } from "./script.ts";
 
 /** Starts `code` as a run that is replayed at every wake-up. The guard must stay silent. */
 export async function started<T>(

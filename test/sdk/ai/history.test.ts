@@ -1,7 +1,7 @@
 /** The entries of a history give the messages that the edits give. */
 import { expect, test } from "vitest";
-import { edited, entriesOf, messagesIn, type HistoryEntry, type Message } from "../../../runs/format/values/history.js";
-import { randomOf } from "../../raft/node.js";
+import { edited, entriesOf, messagesIn, type HistoryEntry, type Message } from "../../../runs/format/values/history.ts";
+import { randomOf } from "../../raft/node.ts";
 
 test.each([1, 2, 3, 4, 5])("random edits, of which some never start a turn, seed %i", (seed) => {
   const random = randomOf(seed);

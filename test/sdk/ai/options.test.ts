@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { tool, toolSearch, type ModelMessage, type ToolSet } from "ai";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.js";
-import { activity } from "../../../sdk/sdk.js";
-import { partsOf, started } from "./fixture.js";
-import { call, say, scripted, toldTo } from "./script.js";
+import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.ts";
+import { activity } from "../../../sdk/sdk.ts";
+import { partsOf, started } from "./fixture.ts";
+import { call, say, scripted, toldTo } from "./script.ts";
 
 const inputSchema = z.object({});
 

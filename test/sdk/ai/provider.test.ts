@@ -7,8 +7,8 @@ import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import { tool } from "ai";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { runAgent } from "../../../sdk/ai.js";
-import { partsOf, started } from "./fixture.js";
+import { runAgent } from "../../../sdk/ai.ts";
+import { partsOf, started } from "./fixture.ts";
 
 type Reply = (response: ServerResponse) => unknown;
 

@@ -1,8 +1,8 @@
 /** Many calls that share an abort signal. Node.js warns of a leak when a signal has more than ten listeners. */
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { sleep } from "../../../sdk/client/clock.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { sleep } from "../../../sdk/client/clock.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

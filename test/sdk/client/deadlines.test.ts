@@ -2,7 +2,7 @@
  * The deadlines of requests, which share one timer: on the machine's clock, under fake timers, and in virtual time.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { createClient, systemClock, type ClientOptions, type Fetch } from "../../../sdk/client.js";
+import { createClient, systemClock, type ClientOptions, type Fetch } from "../../../sdk/client.ts";
 
 afterEach(() => void vi.useRealTimers());
 

@@ -1,6 +1,6 @@
 /** An error keeps its code, details, cause and fields when it is stored and read again. */
 import { expect, test } from "vitest";
-import { Failure, readError, writeError } from "../../../sdk/values/errors.js";
+import { Failure, readError, writeError } from "../../../sdk/values/errors.ts";
 
 const stored = (thrown: unknown) => readError(JSON.parse(JSON.stringify(writeError(thrown))));
 const withFields = (error: Error, fields: object) => Object.assign(error, fields);

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { Agent, getGlobalDispatcher, interceptors, setGlobalDispatcher } from "undici";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { Transport, type Call, type TransportOptions } from "../../../sdk/client/http/transport.js";
+import { Transport, type Call, type TransportOptions } from "../../../sdk/client/http/transport.ts";
 
 type Respond = (res: ServerResponse, req: IncomingMessage) => unknown;
 

@@ -3,8 +3,8 @@
  */
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
-import { createClient, type ClientOptions, type Fetch } from "../../../sdk/client.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { createClient, type ClientOptions, type Fetch } from "../../../sdk/client.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,7 +1,7 @@
 /** Whether a client with several endpoints sends its changes to the leader. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { Transport } from "../../../sdk/client/http/transport.js";
+import { Transport } from "../../../sdk/client/http/transport.ts";
 
 /** What a node says in `/healthz`. */
 type Says = "follower" | "free" | "busy" | "unready" | "down";

@@ -3,11 +3,11 @@
  * lacks the prefix.
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { TokenList } from "../../../api/access/token-list.js";
-import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import { createClient, recv, type Client } from "../../../sdk/client.js";
-import { workflow, worker } from "../../../sdk/sdk.js";
-import { startLocalServer, type LocalServer } from "../../api/local-server.js";
+import { TokenList } from "../../../api/access/token-list.ts";
+import { hashOf, parseTokens } from "../../../api/access/tokens.ts";
+import { createClient, recv, type Client } from "../../../sdk/client.ts";
+import { workflow, worker } from "../../../sdk/sdk.ts";
+import { startLocalServer, type LocalServer } from "../../api/local-server.ts";
 
 let server: LocalServer;
 let shop: Client;

@@ -2,8 +2,8 @@
  * A caller whose wait for a result is over learns what holds the run up.
  */
 import { expect, test } from "vitest";
-import { activity, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { activity, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

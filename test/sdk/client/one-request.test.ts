@@ -2,11 +2,11 @@
  * A client without a codec sends each verb of a run as one request below `/run`, and may lose its response.
  */
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { oldestVersion } from "../../../protocol/frozen/versions.js";
-import { encrypted, type Client } from "../../../sdk/client.js";
-import { activity, Failure, object, typed, workflow } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { oldestVersion } from "../../../protocol/frozen/versions.ts";
+import { encrypted, type Client } from "../../../sdk/client.ts";
+import { activity, Failure, object, typed, workflow } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

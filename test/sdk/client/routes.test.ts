@@ -2,8 +2,8 @@
  * The client has a method for every route that the service has, and each one asks for what it says.
  */
 import { afterAll, expect, expectTypeOf, test } from "vitest";
-import { createClient, type Client, type Fetch } from "../../../sdk/client.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import { createClient, type Client, type Fetch } from "../../../sdk/client.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 /** By `METHOD path` as in /openapi.json; the last test rewrites it in its failure if the document has grown. */
 const routes = {

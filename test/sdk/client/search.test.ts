@@ -2,9 +2,9 @@
  * Labels, priority, owners and lists, from the client to the engine.
  */
 import { expect, test } from "vitest";
-import type { ListStatesOptions, PutBody } from "../../../sdk/client.js";
-import type { FindingsOut } from "../../../protocol/http/inspection.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import type { ListStatesOptions, PutBody } from "../../../sdk/client.ts";
+import type { FindingsOut } from "../../../protocol/http/inspection.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 const ready = [{ ID: "1", Cases: [{ Op: 4 }] }] as const;

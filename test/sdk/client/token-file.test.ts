@@ -3,9 +3,9 @@ import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { createClient, type ClientOptions } from "../../../sdk/client.js";
-import { TokenFixture } from "../../api/token-fixture.js";
-import { invoke } from "../../cli/invoke.js";
+import { createClient, type ClientOptions } from "../../../sdk/client.ts";
+import { TokenFixture } from "../../api/token-fixture.ts";
+import { invoke } from "../../cli/invoke.ts";
 
 const api = new TokenFixture();
 const dir = mkdtempSync(join(tmpdir(), "slct-token-"));

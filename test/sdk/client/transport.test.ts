@@ -3,8 +3,8 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,8 +1,8 @@
 /** Lists of runs by the version of their code, and of all that are open. */
 import { expect, test } from "vitest";
-import type { ListRunsOptions } from "../../../sdk/client.js";
-import { encrypted, workflow } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import type { ListRunsOptions } from "../../../sdk/client.ts";
+import { encrypted, workflow } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,6 +1,6 @@
 /** AES-GCM with the functions of Node.js, and with those of the web platform. */
 import { expect, test, vi } from "vitest";
-import { cipherOf, webCipher } from "../../../sdk/values/codecs/cipher.js";
+import { cipherOf, webCipher } from "../../../sdk/values/codecs/cipher.ts";
 
 const texts = ["", '{"city":"Zürich 🏔"}', "x".repeat(100_000)];
 

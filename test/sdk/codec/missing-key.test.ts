@@ -1,8 +1,8 @@
 /** A worker that cannot read an encoded value releases its run, and never gives ciphertext to the code. */
 import { expect, test } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import { encrypted, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import type { Client } from "../../../sdk/client.ts";
+import { encrypted, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,9 +1,9 @@
 /** The stored forms of encoded values. The tests of the Python package check the same file. */
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
-import type { Json } from "../../../protocol/http/responses.js";
-import { encrypted } from "../../../sdk/sdk.js";
-import { decodeValues, encodeSent } from "../../../sdk/values/codecs/encoded-values.js";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { encrypted } from "../../../sdk/sdk.ts";
+import { decodeValues, encodeSent } from "../../../sdk/values/codecs/encoded-values.ts";
 
 interface Vectors {
   readonly key: string;

@@ -1,7 +1,7 @@
 /** The example of docs/sdk/values.md for a class with a form. */
 import { expect, test } from "vitest";
-import { registerForm } from "../../../sdk/sdk.js";
-import { cluster, start, useTestCluster } from "../cluster-fixture.js";
+import { registerForm } from "../../../sdk/sdk.ts";
+import { cluster, start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 
@@ -23,7 +23,7 @@ class Money {
 
 registerForm(Money, { name: "money", write: (money) => money.cents, read: (cents) => new Money(cents) });
 
-declare module "../../../sdk/values/stored/classes.js" {
+declare module "../../../sdk/values/stored/classes.ts" {
   interface RegisteredClasses {
     money: Money;
   }

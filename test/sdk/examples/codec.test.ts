@@ -1,7 +1,7 @@
 /** The code of the section about codecs in docs/sdk/values.md. */
 import { expect, test, vi } from "vitest";
-import { encrypted, workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { encrypted, workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

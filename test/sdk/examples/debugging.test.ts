@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createTestCluster } from "slct/testing";
-import { readFacts } from "../../../src/cli/why/facts.js";
-import { whyText } from "../../../src/cli/why/text.js";
-import { trace } from "../../../examples/debugging.js";
-import { order } from "../../../examples/order.js";
+import { readFacts } from "../../../src/cli/why/facts.ts";
+import { whyText } from "../../../src/cli/why/text.ts";
+import { trace } from "../../../examples/debugging.ts";
+import { order } from "../../../examples/order.ts";
 
 test("`slct run why` prints what the page shows", async () => {
   const cluster = createTestCluster();

@@ -17,8 +17,8 @@ import {
   saga,
   together,
   tokens,
-} from "../../../examples/guide.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+} from "../../../examples/guide.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 beforeEach(() => {

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
 import { createTestCluster } from "slct/testing";
-import { observed, welcome } from "../../../examples/logs.js";
+import { observed, welcome } from "../../../examples/logs.ts";
 
 const text = readFileSync(new URL("../../../docs/sdk/workers.md", import.meta.url), "utf8");
 

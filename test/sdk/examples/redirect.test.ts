@@ -1,8 +1,8 @@
 /** The run of docs/sdk/waiting.md that answers while it works. */
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { typed, workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { typed, workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

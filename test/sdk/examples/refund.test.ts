@@ -2,8 +2,8 @@
  * The port of a Temporal workflow that docs/sdk/coming-from.md shows, in virtual time.
  */
 import { beforeEach, expect, test } from "vitest";
-import { activities, refund, workflows } from "../../../examples/refund.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { activities, refund, workflows } from "../../../examples/refund.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ alwaysReplay: true });
 beforeEach(() => {

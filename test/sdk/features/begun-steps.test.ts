@@ -1,7 +1,7 @@
 /** A new version takes over after a crash in a step: the step keeps its idempotency key, and no other one gets it. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

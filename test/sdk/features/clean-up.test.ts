@@ -2,8 +2,8 @@
  * What a client leaves behind, and when the cluster deletes it: the state of a take, and a closed channel.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { take } from "../../../sdk/client.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import { take } from "../../../sdk/client.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 function stage() {
   const cluster = createTestCluster();

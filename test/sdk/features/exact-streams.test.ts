@@ -1,9 +1,9 @@
 /** What a value of a stream costs, where the next worker goes on, and which values are void. */
 import { expect, test } from "vitest";
-import { encrypted, supersedes, type Published } from "../../../sdk/client.js";
-import { activity, Failure, implement, workflow, type StepContext } from "../../../sdk/sdk.js";
-import { startWorker, work } from "../../runs/fixture.js";
-import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
+import { encrypted, supersedes, type Published } from "../../../sdk/client.ts";
+import { activity, Failure, implement, workflow, type StepContext } from "../../../sdk/sdk.ts";
+import { startWorker, work } from "../../runs/fixture.ts";
+import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,7 +1,7 @@
 /** What a run shows when its worker releases it, and what its timeline says about a lost attempt. */
 import { beforeEach, expect, test } from "vitest";
-import { activity, encrypted, implement, workflow, type Codec, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
+import { activity, encrypted, implement, workflow, type Codec, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

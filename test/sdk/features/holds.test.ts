@@ -1,8 +1,8 @@
 /** A hold keeps workers away from runs, and loses nothing. */
 import { expect, test } from "vitest";
-import { activity, implement, typed, workflow } from "../../../sdk/sdk.js";
-import { invoke } from "../../cli/invoke.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { activity, implement, typed, workflow } from "../../../sdk/sdk.ts";
+import { invoke } from "../../cli/invoke.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,5 +1,5 @@
 /** The workflow of the tests of limits. */
-import { Failure, workflow, type DefinitionOptions } from "../../../sdk/sdk.js";
+import { Failure, workflow, type DefinitionOptions } from "../../../sdk/sdk.ts";
 
 export const zero = Date.UTC(2030, 0);
 

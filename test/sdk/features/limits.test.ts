@@ -1,8 +1,8 @@
 /** Limits across workers, and limits of time. */
 import { expect, test } from "vitest";
-import type { Failure } from "../../../sdk/sdk.js";
-import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
-import { jobWith, zero } from "./job.js";
+import type { Failure } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../cluster-fixture.ts";
+import { jobWith, zero } from "./job.ts";
 
 useTestCluster();
 

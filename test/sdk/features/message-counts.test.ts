@@ -2,8 +2,8 @@
  * What a signal, a request and a message to an object cost in entries of the log.
  */
 import { expect, test } from "vitest";
-import { object, typed, workflow } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { object, typed, workflow } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** A child with a key from the code may belong to another run. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

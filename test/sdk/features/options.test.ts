@@ -1,8 +1,8 @@
 /** Options that are unknown, empty, ambiguous or senseless are refused before they have an effect. */
 import { expect, test } from "vitest";
-import { activity, batch, goto, machine, object, serve, service, workflow } from "../../../sdk/sdk.js";
-import type { RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
+import { activity, batch, goto, machine, object, serve, service, workflow } from "../../../sdk/sdk.ts";
+import type { RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** A second start with another input is refused. A repeated start finds its run. */
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { encrypted } from "../../../sdk/client.js";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
+import { encrypted } from "../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
 import {
   accepts,
   activity,
@@ -12,8 +12,8 @@ import {
   workflow,
   type ObjectContext,
   type RunContext,
-} from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+} from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ largeValues: true, namespace: undefined });
 

@@ -1,8 +1,8 @@
 /** Signals that do not fit their schema: when a run refuses them, and what goes on meanwhile. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { z } from "zod";
-import { channel, encrypted, Failure, workflow, type RunContext, type SlctError } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { channel, encrypted, Failure, workflow, type RunContext, type SlctError } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -3,9 +3,9 @@
  * with one seed stand for a cluster and its restore.
  */
 import { expect, test } from "vitest";
-import { batch } from "../../../sdk/library/windows.js";
-import { activity, encrypted, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
+import { batch } from "../../../sdk/library/windows.ts";
+import { activity, encrypted, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.ts";
 
 /** The keys of a step and of an activity for each message. */
 async function keysOfMessages(ids: readonly string[], options: { seed: number; namespace?: string }) {

@@ -1,7 +1,7 @@
 /** Which runs a retry reaches: IDs, filters, and whole names of other namespaces. */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,7 +1,7 @@
 /** The finding `unread` lists the signals that a run has not dealt with. */
 import { expect, test } from "vitest";
-import { Failure, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { Failure, typed, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** `workflow()`, the handle of its runs, and labels that follow variables. */
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { Failure, typed, workflow } from "../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { Failure, typed, workflow } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

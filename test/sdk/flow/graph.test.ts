@@ -2,11 +2,11 @@
  * Flows as values: steps, the graph they make, statuses, messages.
  */
 import { describe, expect, test } from "vitest";
-import { activity, flow, flowStatuses, flowStatusOf, flowStatusValue, workflow, RawMessage } from "../../../sdk/sdk.js";
-import { step, stepText, withHeader, type Failure, type FlowStep, type StepInput } from "../../../sdk/sdk.js";
-import { beginningWith, levelsOf } from "../../../sdk/library/flow/graph.js";
-import { inputText, messageData, responseOf } from "../../../sdk/library/flow/message.js";
-import { readSteps } from "../../../sdk/library/flow/step.js";
+import { activity, flow, flowStatuses, flowStatusOf, flowStatusValue, workflow, RawMessage } from "../../../sdk/sdk.ts";
+import { step, stepText, withHeader, type Failure, type FlowStep, type StepInput } from "../../../sdk/sdk.ts";
+import { beginningWith, levelsOf } from "../../../sdk/library/flow/graph.ts";
+import { inputText, messageData, responseOf } from "../../../sdk/library/flow/message.ts";
+import { readSteps } from "../../../sdk/library/flow/step.ts";
 
 /** `c: a b` is a step c that requires a and b; `c: a / d` one with the fallback d. */
 function steps(...texts: readonly string[]): FlowStep[] {

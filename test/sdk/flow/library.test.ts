@@ -2,9 +2,9 @@
  * Flows and steps that are kept at the service, and steps by HTTP.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, flow, flowWorkflows, flows, implement, step } from "../../../sdk/sdk.js";
-import type { CallReport, FlowCallOptions, Flows, Json, StepInput } from "../../../sdk/sdk.js";
-import { cluster, failureOf, useTestCluster } from "../cluster-fixture.js";
+import { activity, flow, flowWorkflows, flows, implement, step } from "../../../sdk/sdk.ts";
+import type { CallReport, FlowCallOptions, Flows, Json, StepInput } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 let all: Flows;

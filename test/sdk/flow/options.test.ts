@@ -2,9 +2,9 @@
  * Options of flows and steps, and what goes between steps.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { flow, workflow, step, withHeader, type StepInput } from "../../../sdk/sdk.js";
-import { failureOf } from "../cluster-fixture.js";
-import { byHand, done, Workshop } from "./workshop.js";
+import { flow, workflow, step, withHeader, type StepInput } from "../../../sdk/sdk.ts";
+import { failureOf } from "../cluster-fixture.ts";
+import { byHand, done, Workshop } from "./workshop.ts";
 
 let shop: Workshop;
 beforeEach(() => {

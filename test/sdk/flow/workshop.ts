@@ -1,7 +1,7 @@
 /**
  * Work for flows in tests: done at once, or by hand when the test says so; what was done is written down.
  */
-import { activity, flowWorkflows, flows, implement, step } from "../../../sdk/sdk.js";
+import { activity, flowWorkflows, flows, implement, step } from "../../../sdk/sdk.ts";
 import {
   Failure,
   type FlowCallOptions,
@@ -12,8 +12,8 @@ import {
   type Json,
   type StepInput,
   type WorkerOptions,
-} from "../../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
+} from "../../../sdk/sdk.ts";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.ts";
 
 const work = activity<StepInput, Json>("work", "do", { retry: { attempts: 2, first: "1s" } });
 const compensation = activity<StepInput, Json>("work", "compensate", { retry: { attempts: 1 } });

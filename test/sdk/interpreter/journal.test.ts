@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { writeRun } from "../../../runs/format/format.js";
-import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import { Journal } from "../../../sdk/interpreter/replay/journal.js";
-import { heldLengthMax, Shelved, shelvedIn } from "../../../sdk/values/stored/shelf.js";
+import { writeRun } from "../../../runs/format/format.ts";
+import type { JournalEntry, RunningData } from "../../../runs/format/run.ts";
+import { Journal } from "../../../sdk/interpreter/replay/journal.ts";
+import { heldLengthMax, Shelved, shelvedIn } from "../../../sdk/values/stored/shelf.ts";
 
 const date = { $slct: "date", value: "2030-01-01T00:00:00.000Z" };
 const stepEntry = (op: string, value: unknown, notes = {}) => ({ op, is: "step s", value, ...notes }) as JournalEntry;

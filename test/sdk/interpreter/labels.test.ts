@@ -1,6 +1,6 @@
 /** The labels of operations are stored, so their text is fixed. */
 import { expect, test } from "vitest";
-import { labelOf, parseLabel, type Operation } from "../../../runs/format/operation.js";
+import { labelOf, parseLabel, type Operation } from "../../../runs/format/operation.ts";
 
 const receive = (Chan: string | null) => ({ Op: 1 as const, Chan });
 

@@ -3,18 +3,18 @@
  *
  * `step a`, `once a` (a step with one attempt), `recv c`, `close c`, `loop c` (receives for ever), `throw`.
  */
-import type { Operation } from "../../../runs/format/operation.js";
-import { takeTurn, type Turn } from "../../../sdk/interpreter/replay/agenda.js";
-import { step, type Input } from "../../../sdk/interpreter/interpreter.js";
-import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops/loops.js";
-import { addEffect, addOpen, interrupt, mismatchOf, nameOperation, tell } from "../../../sdk/interpreter/operations.js";
-import type { OperationAnswer, Mismatch } from "../../../sdk/interpreter/operations.js";
-import type { Named, Open } from "../../../sdk/interpreter/open.js";
-import type { Origin } from "../../../sdk/interpreter/origin.js";
-import { isOver, newRun, type Run } from "../../../sdk/interpreter/run.js";
-import { newScope, type Scope } from "../../../sdk/interpreter/scope.js";
-import { newStep } from "../../../sdk/interpreter/steps/steps.js";
-import { SlctError } from "../../../sdk/values/errors.js";
+import type { Operation } from "../../../runs/format/operation.ts";
+import { takeTurn, type Turn } from "../../../sdk/interpreter/replay/agenda.ts";
+import { step, type Input } from "../../../sdk/interpreter/interpreter.ts";
+import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops/loops.ts";
+import { addEffect, addOpen, interrupt, mismatchOf, nameOperation, tell } from "../../../sdk/interpreter/operations.ts";
+import type { OperationAnswer, Mismatch } from "../../../sdk/interpreter/operations.ts";
+import type { Named, Open } from "../../../sdk/interpreter/open.ts";
+import type { Origin } from "../../../sdk/interpreter/origin.ts";
+import { isOver, newRun, type Run } from "../../../sdk/interpreter/run.ts";
+import { newScope, type Scope } from "../../../sdk/interpreter/scope.ts";
+import { newStep } from "../../../sdk/interpreter/steps/steps.ts";
+import { SlctError } from "../../../sdk/values/errors.ts";
 
 export type Branches = readonly (readonly string[])[];
 

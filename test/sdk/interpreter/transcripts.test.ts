@@ -5,11 +5,11 @@
  * `crash` · `work`: does what is ready until the run waits.
  */
 import { expect, test } from "vitest";
-import type { JournalEntry, RunData } from "../../../runs/format/run.js";
-import type { Commit } from "../../../sdk/interpreter/commit/commit.js";
-import { Failure } from "../../../sdk/values/errors.js";
-import { checkTranscript, listTranscripts } from "../../datadriven.js";
-import { closedBy, World, type Happening } from "./world.js";
+import type { JournalEntry, RunData } from "../../../runs/format/run.ts";
+import type { Commit } from "../../../sdk/interpreter/commit/commit.ts";
+import { Failure } from "../../../sdk/values/errors.ts";
+import { checkTranscript, listTranscripts } from "../../datadriven.ts";
+import { closedBy, World, type Happening } from "./world.ts";
 
 test.each(listTranscripts(import.meta.dirname))("%s", (name) => {
   let world: World | undefined;

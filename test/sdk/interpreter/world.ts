@@ -1,19 +1,19 @@
 /**
  * One run with the least of a service and a worker around it. The test decides when anything happens.
  */
-import type { Json, ResultOut } from "../../../protocol/http/responses.js";
-import { formatFor } from "../../../runs/format/format.js";
-import { labelOfBodies } from "../../../runs/format/operation.js";
-import type { CaseBody } from "../../../protocol/http/requests.js";
-import type { RunData, RunningData } from "../../../runs/format/run.js";
-import { commitOf, type Commit } from "../../../sdk/interpreter/commit/commit.js";
-import { takeReady } from "../../../sdk/interpreter/interpreter.js";
-import { remedyFor, type Refusal } from "../../../sdk/interpreter/commit/refusals.js";
-import type { Request } from "../../../sdk/interpreter/commit/request.js";
-import type { Origin } from "../../../sdk/interpreter/origin.js";
-import { outcomeOf } from "../../../sdk/interpreter/run.js";
-import type { DueStep, StepResult } from "../../../sdk/interpreter/steps/steps.js";
-import { Script, type Branches } from "./script.js";
+import type { Json, ResultOut } from "../../../protocol/http/responses.ts";
+import { formatFor } from "../../../runs/format/format.ts";
+import { labelOfBodies } from "../../../runs/format/operation.ts";
+import type { CaseBody } from "../../../protocol/http/requests.ts";
+import type { RunData, RunningData } from "../../../runs/format/run.ts";
+import { commitOf, type Commit } from "../../../sdk/interpreter/commit/commit.ts";
+import { takeReady } from "../../../sdk/interpreter/interpreter.ts";
+import { remedyFor, type Refusal } from "../../../sdk/interpreter/commit/refusals.ts";
+import type { Request } from "../../../sdk/interpreter/commit/request.ts";
+import type { Origin } from "../../../sdk/interpreter/origin.ts";
+import { outcomeOf } from "../../../sdk/interpreter/run.ts";
+import type { DueStep, StepResult } from "../../../sdk/interpreter/steps/steps.ts";
+import { Script, type Branches } from "./script.ts";
 
 const head = { id: "order/1", workflow: { name: "order", version: "1" } };
 const first = { ...formatFor({}), process: "order", version: "1", seed: "0".repeat(32), input: null };

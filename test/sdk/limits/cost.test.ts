@@ -1,9 +1,9 @@
 /** What limits cost, and the arithmetic of rates. */
 import { expect, test } from "vitest";
-import { fitsAt, recent, withStart } from "../../../select/limits/starts.js";
-import { workflow, type Limits } from "../../../sdk/sdk.js";
-import { chanceOf } from "../../../src/testing/plan.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { fitsAt, recent, withStart } from "../../../select/limits/starts.ts";
+import { workflow, type Limits } from "../../../sdk/sdk.ts";
+import { chanceOf } from "../../../src/testing/plan.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** The moment from which a rate counts a run. */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

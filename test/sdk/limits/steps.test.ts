@@ -1,7 +1,7 @@
 /** The options `rate` and `concurrency` of a step. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type StepContext, type StepLimits, type StepOptions } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow, type StepContext, type StepLimits, type StepOptions } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -4,9 +4,9 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { activity, implement, Failure, workflow, worker, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { createClient } from "../../../sdk/client.ts";
+import { activity, implement, Failure, workflow, worker, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

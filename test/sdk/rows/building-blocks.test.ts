@@ -2,8 +2,8 @@
  * Rows R: services, objects and promises, as their documents have them (test/scenarios/sdk-rows.md).
  */
 import { describe, expect, test } from "vitest";
-import { Failure, object, workflow, service, type ObjectDefinition, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { Failure, object, workflow, service, type ObjectDefinition, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ alwaysReplay: true });
 

@@ -2,10 +2,10 @@
  * Rows of runs as those see them who start them: schedules, results, events, statuses, and a subscription.
  */
 import { describe, expect, test } from "vitest";
-import { charge, subscription, unsubscribe } from "../../../examples/subscription.js";
-import { recv } from "../../../sdk/client.js";
-import { Failure, implement, workflow } from "../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { charge, subscription, unsubscribe } from "../../../examples/subscription.ts";
+import { recv } from "../../../sdk/client.ts";
+import { Failure, implement, workflow } from "../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

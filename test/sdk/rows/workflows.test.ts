@@ -2,8 +2,8 @@
  * Rows of runs and their workers that no other test is about.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { activity, implement, packed, workflow, worker, type ActivityContext } from "../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { activity, implement, packed, workflow, worker, type ActivityContext } from "../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -8,13 +8,13 @@
  *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · commit DATA · end DATA · closed · threw CODE [rescue]
  */
 import { test } from "vitest";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import { WorkerHistory } from "../../../sdk/session/worker-history.js";
-import { Session } from "../../../sdk/session/session.js";
-import type { Call, Effect, Event, RunEvent } from "../../../sdk/session/types.js";
-import { SlctError, type SlctErrorCode } from "../../../sdk/values/errors.js";
-import { checkTranscript, listTranscripts } from "../../datadriven.js";
-import { settings } from "./settings.js";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import { WorkerHistory } from "../../../sdk/session/worker-history.ts";
+import { Session } from "../../../sdk/session/session.ts";
+import type { Call, Effect, Event, RunEvent } from "../../../sdk/session/types.ts";
+import { SlctError, type SlctErrorCode } from "../../../sdk/values/errors.ts";
+import { checkTranscript, listTranscripts } from "../../datadriven.ts";
+import { settings } from "./settings.ts";
 
 const folder = import.meta.dirname;
 test.each(listTranscripts(folder))("%s", (name) => {

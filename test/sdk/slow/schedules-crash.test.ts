@@ -1,8 +1,8 @@
 /** Schedules while workers die. */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { schedules, scheduler } from "../../../sdk/schedules.js";
-import { explore } from "../../../src/testing/testing.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { schedules, scheduler } from "../../../sdk/schedules.ts";
+import { explore } from "../../../src/testing/testing.ts";
 
 test("a crash at any write starts each run once", async () => {
   const told = workflow("told", { version: 1 }, (p) => p.send("runs", p.info.id));

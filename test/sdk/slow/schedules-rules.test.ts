@@ -1,9 +1,9 @@
 /** What a schedule promises across deployments, odd ends of runs and concurrent calls. Time begins on 1 January 2030. */
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { Failure, workflow, type Interceptor, type WorkerOptions } from "../../../sdk/sdk.js";
-import { schedules, scheduler, type ScheduleOptions } from "../../../sdk/schedules.js";
-import { timesOf, withRanges } from "../../../sdk/library/schedules/timetable.js";
-import { cluster, listOf, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow, type Interceptor, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { schedules, scheduler, type ScheduleOptions } from "../../../sdk/schedules.ts";
+import { timesOf, withRanges } from "../../../sdk/library/schedules/timetable.ts";
+import { cluster, listOf, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** Schedules in virtual time, which begins on 1 January 2030. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { scheduledAt, schedules, scheduler, type Schedules, type Timetable } from "../../../sdk/schedules.js";
-import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { scheduledAt, schedules, scheduler, type Schedules, type Timetable } from "../../../sdk/schedules.ts";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.ts";
 
 let begun: string[] = [];
 const report = workflow("report", { version: 1 }, async (p, takes: string) => {

@@ -3,15 +3,15 @@
  * is stored, and that no run is paused.
  */
 import { expect } from "vitest";
-import * as ai from "../../../sdk/ai.js";
-import { DurableChatTransport } from "../../../sdk/ai/chat.js";
-import type { Client, Clock, Fetch } from "../../../sdk/client.js";
-import { heldCodecs } from "../../../sdk/client/clock.js";
-import * as schedules from "../../../sdk/schedules.js";
-import * as sdk from "../../../sdk/sdk.js";
-import type { RunContext, StepOptions, WorkerOptions } from "../../../sdk/sdk.js";
-import { chanceOf } from "../../../src/testing/plan.js";
-import { createTestCluster, type SentRequest, type TestCluster } from "../../../src/testing/testing.js";
+import * as ai from "../../../sdk/ai.ts";
+import { DurableChatTransport } from "../../../sdk/ai/chat.ts";
+import type { Client, Clock, Fetch } from "../../../sdk/client.ts";
+import { heldCodecs } from "../../../sdk/client/clock.ts";
+import * as schedules from "../../../sdk/schedules.ts";
+import * as sdk from "../../../sdk/sdk.ts";
+import type { RunContext, StepOptions, WorkerOptions } from "../../../sdk/sdk.ts";
+import { chanceOf } from "../../../src/testing/plan.ts";
+import { createTestCluster, type SentRequest, type TestCluster } from "../../../src/testing/testing.ts";
 
 /** The SDK of this checkout. A story gets its SDK as a value, so that another build can play it too. */
 export const ownSdk = { ...sdk, ...schedules, ...ai, DurableChatTransport };

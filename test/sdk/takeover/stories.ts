@@ -4,9 +4,9 @@
  * The fixtures in test/migrations/runs have journals of this code. So add stories, and keep the operations of these.
  */
 import { expect } from "vitest";
-import type { Failure, ObjectContext, StepContext } from "../../../sdk/sdk.js";
-import { failureOf, listOf } from "../cluster-fixture.js";
-import type { Scene, Story, World } from "./relay.js";
+import type { Failure, ObjectContext, StepContext } from "../../../sdk/sdk.ts";
+import { failureOf, listOf } from "../cluster-fixture.ts";
+import type { Scene, Story, World } from "./relay.ts";
 
 export const id = "main/1";
 

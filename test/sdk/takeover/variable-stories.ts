@@ -1,10 +1,10 @@
 /** Workflows that store changes of variables, bugs and interruptions. */
 import { expect } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import type { RunContext } from "../../../sdk/sdk.js";
-import { failureOf } from "../cluster-fixture.js";
-import type { Story } from "./relay.js";
-import { gives, id } from "./stories.js";
+import type { Client } from "../../../sdk/client.ts";
+import type { RunContext } from "../../../sdk/sdk.ts";
+import { failureOf } from "../cluster-fixture.ts";
+import type { Story } from "./relay.ts";
+import { gives, id } from "./stories.ts";
 
 const paidOf = (p: RunContext) => p.vars.paid as string[];
 

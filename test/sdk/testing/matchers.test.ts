@@ -2,9 +2,9 @@
  * Matchers for states, as a user of vitest has them.
  */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { matchers, type RunMatchers } from "../../../src/testing/testing.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { matchers, type RunMatchers } from "../../../src/testing/testing.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 expect.extend(matchers);
 declare module "vitest" {

@@ -3,8 +3,8 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 const greet = workflow("greet", { version: 1 }, async (p, name: string) => {
   await p.sleep("3 days");

@@ -2,8 +2,8 @@
  * The store for large values in the test kit, in virtual time.
  */
 import { afterEach, expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.ts";
 
 let cluster: TestCluster;
 afterEach(() => cluster.close());

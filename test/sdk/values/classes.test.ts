@@ -1,10 +1,10 @@
 /** The forms of a program's own classes, and forms that only another language knows. */
 import { deepStrictEqual } from "node:assert";
 import { expect, test } from "vitest";
-import { plainText } from "../../../protocol/forms.js";
-import { registerForm } from "../../../sdk/sdk.js";
-import { fromStored, passing, toStored } from "../../../sdk/values/stored/json.js";
-import { Money, randomValue } from "./random-values.js";
+import { plainText } from "../../../protocol/forms.ts";
+import { registerForm } from "../../../sdk/sdk.ts";
+import { fromStored, passing, toStored } from "../../../sdk/values/stored/json.ts";
+import { Money, randomValue } from "./random-values.ts";
 
 test("a name belongs to one class, and a subclass needs a form of its own", () => {
   class Other {}

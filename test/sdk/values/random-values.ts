@@ -1,7 +1,7 @@
 /**
  * Random values of every type that can be stored, with the objects that only look like forms.
  */
-import { registerForm } from "../../../sdk/sdk.js";
+import { registerForm } from "../../../sdk/sdk.ts";
 
 export class Money {
   readonly #cents: bigint;

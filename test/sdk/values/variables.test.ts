@@ -1,7 +1,7 @@
 /** A replay skips the finished iterations of a loop, and must still give their variables the right types and objects. */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { cluster, start, useTestCluster } from "../cluster-fixture.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { cluster, start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,8 +2,8 @@
  * The waiting runs that a worker keeps in memory: those that have ended without it make room for the others.
  */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

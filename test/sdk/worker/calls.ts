@@ -1,10 +1,10 @@
 /**
  * Plays the part of the service that calls: hands a state out, signs the call as a node does, stores what is served.
  */
-import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
-import type { StateOut } from "../../../protocol/http/responses.js";
-import type { Handler } from "../../../sdk/sdk.js";
-import type { TestCluster } from "../../../src/testing/testing.js";
+import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.ts";
+import type { StateOut } from "../../../protocol/http/responses.ts";
+import type { Handler } from "../../../sdk/sdk.ts";
+import type { TestCluster } from "../../../src/testing/testing.ts";
 
 export const secret = `whsec_${Buffer.alloc(32, "s").toString("base64")}`;
 export const otherSecret = `whsec_${Buffer.alloc(32, "o").toString("base64")}`;

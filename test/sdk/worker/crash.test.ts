@@ -3,8 +3,8 @@
  * anybody who deduplicates.
  */
 import { describe, expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../sdk/sdk.js";
-import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../src/testing/testing.js";
+import { workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../src/testing/testing.ts";
 
 /** Requests of a worker until everything below has ended; the test says if there are more. */
 const requestsMax = 60;

@@ -1,7 +1,7 @@
 /** A run that ends its worker each time it runs, beside others. */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

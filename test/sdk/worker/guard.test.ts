@@ -6,8 +6,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { runInThisContext } from "node:vm";
 import { expect, test } from "vitest";
-import { serve, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, start, useTestCluster } from "../cluster-fixture.js";
+import { serve, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

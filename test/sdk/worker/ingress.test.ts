@@ -14,8 +14,8 @@ import {
   type Handler,
   type ObjectContext,
   type StandardSchema,
-} from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+} from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 let sent: string[] = [];
 /** Takes text for a number, later. */

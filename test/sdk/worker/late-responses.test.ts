@@ -1,8 +1,8 @@
 /** Requests and responses of a worker that come late, when it has given up the state already. */
 import { expect, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { workflow, worker } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { createClient } from "../../../sdk/client.ts";
+import { workflow, worker } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

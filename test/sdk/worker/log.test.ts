@@ -13,8 +13,8 @@ import {
   type Logger,
   type RunContext,
   type StepContext,
-} from "../../../sdk/sdk.js";
-import { cluster, start, until, useTestCluster } from "../cluster-fixture.js";
+} from "../../../sdk/sdk.ts";
+import { cluster, start, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

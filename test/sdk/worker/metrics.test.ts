@@ -3,8 +3,8 @@
  */
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

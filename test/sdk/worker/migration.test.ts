@@ -2,8 +2,8 @@
  * New code for runs that wait: one more case in an endless loop, and keyed objects.
  */
 import { describe, expect, test } from "vitest";
-import { newData } from "../../../sdk/values/start.js";
-import { Registry } from "../../../sdk/worker/registry.js";
+import { newData } from "../../../sdk/values/start.ts";
+import { Registry } from "../../../sdk/worker/registry.ts";
 import {
   object,
   workflow,
@@ -12,9 +12,9 @@ import {
   type LoopContext,
   type LoopDone,
   type ObjectContext,
-} from "../../../sdk/sdk.js";
-import type { DefinitionRef } from "../../../sdk/client.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+} from "../../../sdk/sdk.ts";
+import type { DefinitionRef } from "../../../sdk/client.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** Stores take effect once, though the service remembers no response for them. */
 import { expect, test } from "vitest";
-import type { Fetch } from "../../../sdk/client.js";
-import { typed, workflow, worker } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import type { Fetch } from "../../../sdk/client.ts";
+import { typed, workflow, worker } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,8 +2,8 @@
  * Runs that grow large: said early and once, refused with the name of what is large.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { encrypted, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 let warnings: string[];

@@ -1,7 +1,7 @@
 /** A run that continues within `linger` stays in the memory of its worker. */
 import { expect, test } from "vitest";
-import { activity, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { activity, implement, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

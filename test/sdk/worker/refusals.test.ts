@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { createClient, type Fetch } from "../../../sdk/client.js";
-import { workflow, serve, worker, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
-import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
-import { callOnce, secret } from "./calls.js";
+import { createClient, type Fetch } from "../../../sdk/client.ts";
+import { workflow, serve, worker, type RunContext, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.ts";
+import { callOnce, secret } from "./calls.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -2,9 +2,9 @@
  * A run replayed from what `GET /state/{id}` returns: its trace, or where code and journal part.
  */
 import { describe, expect, test } from "vitest";
-import type { StateOut } from "../../../sdk/client.js";
-import { encrypted, workflow, replay, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import type { StateOut } from "../../../sdk/client.ts";
+import { encrypted, workflow, replay, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,9 +1,9 @@
 /** The requests of a worker's session end with their cutoff, which takes the place of a signal. */
 import { expect, test } from "vitest";
-import { createClient, type Fetch } from "../../../sdk/client.js";
-import { Cutoff } from "../../../sdk/client/http/cutoff.js";
-import type { Call } from "../../../sdk/session/types.js";
-import { serviceOf } from "../../../sdk/worker/requests.js";
+import { createClient, type Fetch } from "../../../sdk/client.ts";
+import { Cutoff } from "../../../sdk/client/http/cutoff.ts";
+import type { Call } from "../../../sdk/session/types.ts";
+import { serviceOf } from "../../../sdk/worker/requests.ts";
 
 const locked = { id: "order/1", lock: "a" };
 const calls: { readonly [Kind in Call["kind"]]: Call & { readonly kind: Kind } } = {

@@ -1,8 +1,8 @@
 /** Interruptions reach a run by callback as they reach that of a polling worker. */
 import { expect, test } from "vitest";
-import { serve, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
-import { callAll, secret } from "./calls.js";
+import { serve, typed, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
+import { callAll, secret } from "./calls.ts";
 
 useTestCluster({ namespace: undefined });
 

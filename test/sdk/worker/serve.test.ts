@@ -1,10 +1,10 @@
 /**
  * Runs by callback: what is stored, and whose calls are taken.
  */
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 import { createServer } from "node:http";
 import { describe, expect, test } from "vitest";
-import { createClient, type Fetch } from "../../../sdk/client.js";
+import { createClient, type Fetch } from "../../../sdk/client.ts";
 import {
   activity,
   Failure,
@@ -14,9 +14,9 @@ import {
   serve,
   type RunContext,
   type ServeOptions,
-} from "../../../sdk/sdk.js";
-import { memoryFetch } from "../../../src/testing/memory-fetch.js";
-import { callAll, callOnce, otherSecret, secret, signedCall } from "./calls.js";
+} from "../../../sdk/sdk.ts";
+import { memoryFetch } from "../../../src/testing/memory-fetch.ts";
+import { callAll, callOnce, otherSecret, secret, signedCall } from "./calls.ts";
 
 const callback = "http://app/slct";
 

@@ -1,9 +1,9 @@
 /** A worker says what it can run, and `GET /workers` shows it. */
 import { expect, test } from "vitest";
-import type { WorkersOut } from "../../../protocol/http/runs.js";
-import { isServed, servesLengthMax } from "../../../protocol/serves.js";
-import { activity, implement, workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import type { WorkersOut } from "../../../protocol/http/runs.ts";
+import { isServed, servesLengthMax } from "../../../protocol/serves.ts";
+import { activity, implement, workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,8 +2,8 @@
  * Four workers share a burst of runs.
  */
 import { expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

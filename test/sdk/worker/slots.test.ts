@@ -2,9 +2,9 @@
  * Workers with fewer slots than names: work begins when there is a slot, whatever its name.
  */
 import { expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../sdk/sdk.js";
-import { startWorker, work } from "../../runs/fixture.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { startWorker, work } from "../../runs/fixture.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

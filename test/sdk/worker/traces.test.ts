@@ -5,12 +5,12 @@ import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { pino } from "pino";
 import { describe, expect, test } from "vitest";
-import { traceOfRun, withoutPlaces } from "../../../runs/format/values/trace.js";
-import { activity, encrypted, Failure, implement, ingress, object, workflow, service } from "../../../sdk/sdk.js";
-import type { Logger, RunContext } from "../../../sdk/sdk.js";
-import { readError } from "../../../sdk/values/errors.js";
-import { writeThrown } from "../../../sdk/values/frames.js";
-import { cluster, dataOf, failureOf, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
+import { traceOfRun, withoutPlaces } from "../../../runs/format/values/trace.ts";
+import { activity, encrypted, Failure, implement, ingress, object, workflow, service } from "../../../sdk/sdk.ts";
+import type { Logger, RunContext } from "../../../sdk/sdk.ts";
+import { readError } from "../../../sdk/values/errors.ts";
+import { writeThrown } from "../../../sdk/values/frames.ts";
+import { cluster, dataOf, failureOf, quietWorker, start, useTestCluster } from "../cluster-fixture.ts";
 
 class Declined extends Error {}
 

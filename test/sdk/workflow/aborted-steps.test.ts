@@ -1,7 +1,7 @@
 /** An aborted step throws the cancellation that has aborted it, so a `catch` for its own error does not continue the run. */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { call, client, cluster, count, effect, effects, never, until, useStage, work } from "../../open/stage.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { call, client, cluster, count, effect, effects, never, until, useStage, work } from "../../open/stage.ts";
 
 useStage();
 

@@ -2,8 +2,8 @@
  * Handlers with a schema: callers in code are checked by the worker, requests by `ingress`.
  */
 import { expect, test } from "vitest";
-import type { StoredData } from "../../../runs/format/run.js";
-import type { DefinitionRef } from "../../../sdk/values/reference.js";
+import type { StoredData } from "../../../runs/format/run.ts";
+import type { DefinitionRef } from "../../../sdk/values/reference.ts";
 import {
   accepts,
   activity,
@@ -15,8 +15,8 @@ import {
   type ObjectContext,
   type RunContext,
   type StandardSchema,
-} from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+} from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 function schema<T>(read: (value: unknown) => T | undefined, path: readonly string[] = []): StandardSchema<unknown, T> {
   const issues = [{ message: "not positive", path }];

@@ -1,11 +1,11 @@
 /** Every sender gives the input of a schema. If input and output cannot be told apart, code must say which it gives. */
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { accepts, activity, channel, external, implement, object, typed, workflow } from "../../../sdk/sdk.js";
-import type { ObjectContext, StandardSchema } from "../../../sdk/sdk.js";
-import type { DefinitionRef } from "../../../sdk/values/reference.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { scheduler, schedules } from "../../../sdk/schedules.ts";
+import { accepts, activity, channel, external, implement, object, typed, workflow } from "../../../sdk/sdk.ts";
+import type { ObjectContext, StandardSchema } from "../../../sdk/sdk.ts";
+import type { DefinitionRef } from "../../../sdk/values/reference.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

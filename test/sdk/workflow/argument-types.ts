@@ -1,8 +1,8 @@
 /**
  * What the compiler accepts and refuses in calls of `p`. It is only compiled.
  */
-import type { Duration } from "../../../sdk/client.js";
-import { typed, workflow, type ContextOf, type RunContext } from "../../../sdk/sdk.js";
+import type { Duration } from "../../../sdk/client.ts";
+import { typed, workflow, type ContextOf, type RunContext } from "../../../sdk/sdk.ts";
 
 export async function durations<D extends Duration>(p: RunContext, generic: D, text: string, n: number) {
   for (const one of [text, n, "1h" as Duration]) await p.sleep(one);

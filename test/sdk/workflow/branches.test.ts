@@ -3,9 +3,9 @@
  */
 import { once } from "node:events";
 import { beforeEach, expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
-import { failureOf, until } from "../cluster-fixture.js";
+import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
+import { failureOf, until } from "../cluster-fixture.ts";
 
 /** What happened outside of the runs, in order. */
 let log: string[] = [];

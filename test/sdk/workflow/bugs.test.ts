@@ -2,8 +2,8 @@
  * Errors in process code that are no outcome: the run is paused with the line, and continues when it is mended.
  */
 import { describe, expect, test } from "vitest";
-import { channel, Failure, replay, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { channel, Failure, replay, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,8 +2,8 @@
  * A cancellation that comes at a bad time: while no wait is open, or while the run compensates what it did.
  */
 import { describe, expect, test } from "vitest";
-import { end, act, Failure, goto, machine, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, start, until, useTestCluster } from "../cluster-fixture.js";
+import { end, act, Failure, goto, machine, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, start, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** The code of a run may change the values that it gets. A replay gets them as they were at first. */
 import { expect, onTestFinished, test } from "vitest";
-import type { RunContext } from "../../../sdk/workflow/context.js";
-import { Failure, recv, workflow } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
+import type { RunContext } from "../../../sdk/workflow/context.ts";
+import { Failure, recv, workflow } from "../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
 
 type Cart = { items: string[] };
 

@@ -2,9 +2,9 @@
  * Optional cases and lists of cases, in a workflow and in a client.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { after, channel, otherwise, recv, send, take } from "../../../sdk/client.js";
-import type { Failure, RunContext } from "../../../sdk/sdk.js";
-import { cluster, start as startLoudly, startAndSettle as start, useTestCluster } from "../cluster-fixture.js";
+import { after, channel, otherwise, recv, send, take } from "../../../sdk/client.ts";
+import type { Failure, RunContext } from "../../../sdk/sdk.ts";
+import { cluster, start as startLoudly, startAndSettle as start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

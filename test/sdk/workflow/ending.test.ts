@@ -2,8 +2,8 @@
  * Loops, cancellation, compensating: how parts of a run end, and the run itself.
  */
 import { describe, expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

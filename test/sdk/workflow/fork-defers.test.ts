@@ -1,7 +1,7 @@
 /** A fork calls the compensations of those items of a map whose work is all its own. */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
-import { attempt, bug, client, cluster, effect, effects, outside, useStage, work } from "../../open/stage.js";
+import { Failure, workflow } from "../../../sdk/sdk.ts";
+import { attempt, bug, client, cluster, effect, effects, outside, useStage, work } from "../../open/stage.ts";
 
 useStage();
 

@@ -2,9 +2,9 @@
  * The sender of a value, and the receipt of a send. The workers keep no run in memory, so each wait ends in a replay.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { channel, encrypted } from "../../../sdk/client.js";
-import { Failure, workflow, type RunContext, type Workflow } from "../../../sdk/sdk.js";
-import { cluster, failureOf, useTestCluster } from "../cluster-fixture.js";
+import { channel, encrypted } from "../../../sdk/client.ts";
+import { Failure, workflow, type RunContext, type Workflow } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,10 +2,10 @@
  * Runs with a long journal: it moves to the journal of the state, and only what is new is sent.
  */
 import { expect, test } from "vitest";
-import { encrypted, type JournalEntry } from "../../../sdk/client.js";
-import { workflow, replay } from "../../../sdk/sdk.js";
-import type { SentRequest } from "../../../src/testing/testing.js";
-import { cluster, start, useTestCluster } from "../cluster-fixture.js";
+import { encrypted, type JournalEntry } from "../../../sdk/client.ts";
+import { workflow, replay } from "../../../sdk/sdk.ts";
+import type { SentRequest } from "../../../src/testing/testing.ts";
+import { cluster, start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

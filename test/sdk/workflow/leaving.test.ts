@@ -2,8 +2,8 @@
  * What a run leaves behind: tasks that nobody awaits any more, records of channels that nobody will close again.
  */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { activity, Failure, implement, workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

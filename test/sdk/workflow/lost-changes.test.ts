@@ -4,10 +4,10 @@
 import { Linter } from "eslint";
 import { parser } from "typescript-eslint";
 import { describe, expect, test } from "vitest";
-import type { StandardSchema } from "../../../sdk/values/channel.js";
-import { recommended } from "../../../sdk/eslint.js";
-import { accepts, object, workflow, service, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import type { StandardSchema } from "../../../sdk/values/channel.ts";
+import { recommended } from "../../../sdk/eslint.ts";
+import { accepts, object, workflow, service, type RunContext, type WorkerOptions } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,8 +2,8 @@
  * Runs as explicit state machines.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { act, after, channel, end, Failure, goto, machine, recv, wait, type Definition } from "../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { act, after, channel, end, Failure, goto, machine, recv, wait, type Definition } from "../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -2,8 +2,8 @@
  * Keyed objects: one writer each, messages that are called, sent, delayed and deduplicated.
  */
 import { beforeEach, describe, expect, expectTypeOf, test } from "vitest";
-import { Failure, object, workflow } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { Failure, object, workflow } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 const account = object(
   "account",

@@ -2,8 +2,8 @@
  * What a run has to do with others: its branches, other runs, promises.
  */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
-import { cluster, failureOf, startAndSettle as start, useTestCluster } from "../cluster-fixture.js";
+import { activity, Failure, implement, workflow } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, startAndSettle as start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ seed: 3 });
 

@@ -1,8 +1,8 @@
 /** The function of a step can continue after its timeout. No compensation overtakes it within a minute. */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/sdk.js";
-import { call, client, cluster, effect, effects, jump, letWorkerCommit, until } from "../../open/stage.js";
-import { useStage, work } from "../../open/stage.js";
+import { workflow } from "../../../sdk/sdk.ts";
+import { call, client, cluster, effect, effects, jump, letWorkerCommit, until } from "../../open/stage.ts";
+import { useStage, work } from "../../open/stage.ts";
 
 useStage();
 

@@ -2,8 +2,8 @@
  * The channels of a run belong to it: they stay while somebody may ask for them, and then go by themselves.
  */
 import { expect, test } from "vitest";
-import { object, workflow, type ObjectContext, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+import { object, workflow, type ObjectContext, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,6 +1,6 @@
 /** A resume after a bug neither repeats nor skips work, even if the bug has passed a `catch` or a `finally`. */
 import { expect, test } from "vitest";
-import { activity, implement, workflow } from "../../../sdk/sdk.js";
+import { activity, implement, workflow } from "../../../sdk/sdk.ts";
 import {
   attempt,
   bug,
@@ -12,8 +12,8 @@ import {
   outside,
   startUntilBug,
   twice,
-} from "../../open/stage.js";
-import { useStage, work, type Code } from "../../open/stage.js";
+} from "../../open/stage.ts";
+import { useStage, work, type Code } from "../../open/stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A step that runs next to a bug executes once, and is compensated like any other. */
 import { expect, test } from "vitest";
-import { type RunContext } from "../../../sdk/sdk.js";
-import { attempt, bug, call, count, effect, effects, executions, letWorkerCommit, outside } from "../../open/stage.js";
-import { startUntilBug, until, useStage } from "../../open/stage.js";
+import { type RunContext } from "../../../sdk/sdk.ts";
+import { attempt, bug, call, count, effect, effects, executions, letWorkerCommit, outside } from "../../open/stage.ts";
+import { startUntilBug, until, useStage } from "../../open/stage.ts";
 
 useStage();
 

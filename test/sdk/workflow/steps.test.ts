@@ -2,10 +2,10 @@
  * Steps: once, again after a failure, beside each other; and the chance and the variables between them.
  */
 import { describe, expect, test } from "vitest";
-import { Failure, workflow, type StepContext } from "../../../sdk/sdk.js";
-import { lookOfStep } from "../../../sdk/workflow/steps/catch-up.js";
-import { codingOfStep } from "../../../sdk/workflow/steps/room.js";
-import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.js";
+import { Failure, workflow, type StepContext } from "../../../sdk/sdk.ts";
+import { lookOfStep } from "../../../sdk/workflow/steps/catch-up.ts";
+import { codingOfStep } from "../../../sdk/workflow/steps/room.ts";
+import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,6 +1,6 @@
 /** The functions that the guard replaces during a turn, in a program that replaces or freezes them too. */
 import { expect, test } from "vitest";
-import { Swap, SwapGroup } from "../../../sdk/workflow/guard/swap.js";
+import { Swap, SwapGroup } from "../../../sdk/workflow/guard/swap.ts";
 
 function swapped() {
   const [first, second] = [{ read: () => "first" }, { read: () => "second" }];

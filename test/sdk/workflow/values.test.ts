@@ -2,9 +2,9 @@
  * Values that JSON or the service cannot keep: refused at the line that made them. ../values/ has those that are kept.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import type { Json } from "../../../sdk/client.js";
-import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
-import { cluster, failureOf, start, useTestCluster } from "../cluster-fixture.js";
+import type { Json } from "../../../sdk/client.ts";
+import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.ts";
+import { cluster, failureOf, start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
 

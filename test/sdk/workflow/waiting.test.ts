@@ -2,9 +2,9 @@
  * What a run waits for: selects, channels, timers.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { channel, otherwise, recv, type StandardSchema } from "../../../sdk/client.js";
-import { workflow } from "../../../sdk/sdk.js";
-import { cluster, startAndSettle as start, useTestCluster } from "../cluster-fixture.js";
+import { channel, otherwise, recv, type StandardSchema } from "../../../sdk/client.ts";
+import { workflow } from "../../../sdk/sdk.ts";
+import { cluster, startAndSettle as start, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster({ seed: 3 });
 

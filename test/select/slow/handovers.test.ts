@@ -3,12 +3,12 @@
  * session checks the invariants of the records after each entry. This test adds that no value is lost or doubled.
  */
 import { expect, test } from "vitest";
-import type { Buffered } from "../../../select/channels/chan.js";
-import type { Result, State } from "../../../select/types.js";
-import { Random } from "../../../tools/random.js";
-import { seedsFrom } from "../../seeds.js";
-import { fromRaw } from "../print.js";
-import { Session } from "../session.js";
+import type { Buffered } from "../../../select/channels/chan.ts";
+import type { Result, State } from "../../../select/types.ts";
+import { Random } from "../../../tools/random.ts";
+import { seedsFrom } from "../../seeds.ts";
+import { fromRaw } from "../print.ts";
+import { Session } from "../session.ts";
 
 const ids = ["r/1", "r/2", "r/3", "r/4", "r/5", "r/6"];
 const chans = ["a", "a", "b", "box"];

@@ -3,11 +3,11 @@
  * The session checks all records after each entry. `OFFER_SEEDS` sets how many seeds run.
  */
 import { expect, test } from "vitest";
-import { seedsFrom } from "../../seeds.js";
-import { poolId } from "../../../select/limits/types.js";
-import type { State } from "../../../select/types.js";
-import { Random } from "../../../tools/random.js";
-import { Session } from "../session.js";
+import { seedsFrom } from "../../seeds.ts";
+import { poolId } from "../../../select/limits/types.ts";
+import type { State } from "../../../select/types.ts";
+import { Random } from "../../../tools/random.ts";
+import { Session } from "../session.ts";
 
 const seeds = seedsFrom(1, Number(process.env["OFFER_SEEDS"] ?? 4));
 const types = ["a", "b", "c"];

@@ -3,7 +3,7 @@
  * many it runs, and `SELECT_FUZZ` the last seed of the fuzzer. After a change of the engine, run more:
  * `SELECT_SEQUENCES=940 SELECT_FUZZ=400`.
  */
-import { testProperties } from "../properties.js";
+import { testProperties } from "../properties.ts";
 
 const first = Number(process.env["SELECT_SEED"] ?? 7);
 const sequences = Number(process.env["SELECT_SEQUENCES"] ?? 94);

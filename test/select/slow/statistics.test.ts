@@ -4,9 +4,9 @@
  * The choices depend on the seed and the log alone, so these tests give the same numbers every time.
  */
 import { describe, expect, test } from "vitest";
-import type { State } from "../../../select/types.js";
-import { keys } from "../../../select/keys.js";
-import { Session } from "../session.js";
+import type { State } from "../../../select/types.ts";
+import { keys } from "../../../select/keys.ts";
+import { Session } from "../session.ts";
 
 const draws = 2_000;
 

@@ -3,9 +3,9 @@
  * last one.
  */
 import { expect, test } from "vitest";
-import type { Command } from "../../../select/command.js";
-import type { SelectSpec } from "../../../select/types.js";
-import { now, put, settings, TestEngine } from "../engine-fixture.js";
+import type { Command } from "../../../select/command.ts";
+import type { SelectSpec } from "../../../select/types.ts";
+import { now, put, settings, TestEngine } from "../engine-fixture.ts";
 
 const many = 1000;
 const cases = 15;

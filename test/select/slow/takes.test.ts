@@ -3,13 +3,13 @@
  * `TAKE_SEEDS` sets how many seeds run.
  */
 import { expect, test } from "vitest";
-import { seedsFrom } from "../../seeds.js";
-import { dueOf } from "../../../select/keys.js";
-import { poolId } from "../../../select/limits/types.js";
-import type { Bound, Need, State, Take } from "../../../select/types.js";
-import { Random } from "../../../tools/random.js";
-import { fromRaw } from "../print.js";
-import { Session } from "../session.js";
+import { seedsFrom } from "../../seeds.ts";
+import { dueOf } from "../../../select/keys.ts";
+import { poolId } from "../../../select/limits/types.ts";
+import type { Bound, Need, State, Take } from "../../../select/types.ts";
+import { Random } from "../../../tools/random.ts";
+import { fromRaw } from "../print.ts";
+import { Session } from "../session.ts";
 
 const seeds = seedsFrom(1, Number(process.env["TAKE_SEEDS"] ?? 4));
 const limits = { slots: "3", tenant: "2", latest: "1", rate: "4/1s", tenantRate: "2/2s" };

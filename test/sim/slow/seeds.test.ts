@@ -2,9 +2,9 @@
  * The seeds that run.test.ts leaves break no invariant, and each run can be repeated exactly.
  */
 import { expect, test } from "vitest";
-import { drawConfig } from "../../../tools/sim/config.js";
-import { simulate } from "../../../tools/sim/simulation.js";
-import { seedsFrom } from "../../seeds.js";
+import { drawConfig } from "../../../tools/sim/config.ts";
+import { simulate } from "../../../tools/sim/simulation.ts";
+import { seedsFrom } from "../../seeds.ts";
 
 /** In the first, an heir owns a result twice. In the second, a request reaches a node that has closed its store. */
 const pinned = [244, 200_150];

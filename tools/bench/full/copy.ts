@@ -1,13 +1,13 @@
 /** Makes the data directory of a node from a filled store, which stays as it is. */
 import { copyFileSync, linkSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { openIdentity } from "../../../cluster/disk/identity.js";
-import { SegmentLog } from "../../../cluster/log/segment-log.js";
-import { storeName } from "../../../cluster/snapshots/install.js";
-import { isTable } from "../../../cluster/store/level/format.js";
-import type { ClusterFile } from "../../../src/cli/local/cluster-file.js";
-import { membersOf } from "../../../src/cli/local/node-process.js";
-import { filledTerm, type Filled } from "./fill.js";
+import { openIdentity } from "../../../cluster/disk/identity.ts";
+import { SegmentLog } from "../../../cluster/log/segment-log.ts";
+import { storeName } from "../../../cluster/snapshots/install.ts";
+import { isTable } from "../../../cluster/store/level/format.ts";
+import type { ClusterFile } from "../../../src/cli/local/cluster-file.ts";
+import { membersOf } from "../../../src/cli/local/node-process.ts";
+import { filledTerm, type Filled } from "./fill.ts";
 
 export async function copyToNode(
   { dir, index }: Filled,

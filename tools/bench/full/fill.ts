@@ -5,13 +5,13 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
-import { LevelStore } from "../../../cluster/store/level-store.js";
-import type { Command } from "../../../select/command.js";
-import { keys } from "../../../select/keys.js";
-import { Machine } from "../../../select/machine.js";
-import type { Meta, State } from "../../../select/types.js";
-import { MapView } from "../../../select/view.js";
-import { tapeRuns, type Tape } from "./tape.js";
+import { LevelStore } from "../../../cluster/store/level-store.ts";
+import type { Command } from "../../../select/command.ts";
+import { keys } from "../../../select/keys.ts";
+import { Machine } from "../../../select/machine.ts";
+import type { Meta, State } from "../../../select/types.ts";
+import { MapView } from "../../../select/view.ts";
+import { tapeRuns, type Tape } from "./tape.ts";
 
 export const filledTerm = 1;
 const firstMs = Date.UTC(2026, 0, 1);

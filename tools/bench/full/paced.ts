@@ -2,16 +2,16 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { storeName } from "../../../cluster/snapshots/install.js";
-import type { Values } from "../figures.js";
-import { percentile, sum } from "../load/statistics.js";
-import { usageOf } from "../load/usage.js";
-import { expectResponse } from "../load/workload.js";
-import type { SlctCluster } from "../slct.js";
-import type { Engine } from "../workflows/engine.js";
-import { measureRound } from "../workflows/round.js";
-import { oneStep, type Run } from "../workflows/workloads.js";
-import type { Clock } from "./clock.js";
+import { storeName } from "../../../cluster/snapshots/install.ts";
+import type { Values } from "../figures.ts";
+import { percentile, sum } from "../load/statistics.ts";
+import { usageOf } from "../load/usage.ts";
+import { expectResponse } from "../load/workload.ts";
+import type { SlctCluster } from "../slct.ts";
+import type { Engine } from "../workflows/engine.ts";
+import { measureRound } from "../workflows/round.ts";
+import { oneStep, type Run } from "../workflows/workloads.ts";
+import type { Clock } from "./clock.ts";
 
 const tickMs = 50;
 /** The clock aims to catch up with the starts in this time, which smooths their bursts. */

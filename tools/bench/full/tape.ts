@@ -1,13 +1,13 @@
 /** Records the commands that the SDK sends for some runs, on a cluster in memory, and repeats them with other random IDs. */
 import { randomUUID } from "node:crypto";
-import type { Command } from "../../../select/command.js";
-import { keys } from "../../../select/keys.js";
-import type { Meta, Settings } from "../../../select/types.js";
-import type { MemoryNode } from "../../../src/testing/memory-node.js";
-import { createTestCluster } from "../../../src/testing/testing.js";
-import { chain, fanOut, signalled } from "../workflows/definitions.js";
-import { programsOf } from "../workflows/slct-engine.js";
-import type { Run } from "../workflows/workloads.js";
+import type { Command } from "../../../select/command.ts";
+import { keys } from "../../../select/keys.ts";
+import type { Meta, Settings } from "../../../select/types.ts";
+import type { MemoryNode } from "../../../src/testing/memory-node.ts";
+import { createTestCluster } from "../../../src/testing/testing.ts";
+import { chain, fanOut, signalled } from "../workflows/definitions.ts";
+import { programsOf } from "../workflows/slct-engine.ts";
+import type { Run } from "../workflows/workloads.ts";
 
 /** A tape holds the whole life of a worker, so it leaves nothing behind but this many finished runs. */
 export const tapeRuns = 20;

@@ -5,10 +5,10 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
-import { loopback } from "../../../src/cli/local/free-ports.js";
-import type { Connection } from "./connection.js";
-import { sum } from "./statistics.js";
-import { expectResponse, freshPrefix, textOf, WrongResponse, type Workload } from "./workload.js";
+import { loopback } from "../../../src/cli/local/free-ports.ts";
+import type { Connection } from "./connection.ts";
+import { sum } from "./statistics.ts";
+import { expectResponse, freshPrefix, textOf, WrongResponse, type Workload } from "./workload.ts";
 
 /** Each worker starts one process, then counts its callbacks at this interval. */
 const countMs = 5;

@@ -2,9 +2,9 @@
  * Fills the service with many items, as fast as it accepts them.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { BenchResponse, Connection } from "./connection.js";
-import type { SlctCluster } from "../slct.js";
-import { expectResponse, freshPrefix } from "./workload.js";
+import type { BenchResponse, Connection } from "./connection.ts";
+import type { SlctCluster } from "../slct.ts";
+import { expectResponse, freshPrefix } from "./workload.ts";
 
 /** Items per log entry. More would make applying a single entry too long. */
 const batchItems = 200;

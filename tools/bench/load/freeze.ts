@@ -1,6 +1,6 @@
 /** Freezes an engine while another one is measured. Work that it has put off, such as merges, then counts in its own next round. */
-import type { Engine } from "../workflows/engine.js";
-import { childrenOf } from "./usage.js";
+import type { Engine } from "../workflows/engine.ts";
+import { childrenOf } from "./usage.ts";
 
 const frozen = new Map<Engine, readonly number[]>();
 

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { poll } from "../../../src/cli/local/cluster-status.js";
+import { poll } from "../../../src/cli/local/cluster-status.ts";
 
 const variable = "BENCH_HEAP";
 const responseMs = 60_000;

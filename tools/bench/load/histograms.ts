@@ -1,6 +1,6 @@
 /** The longest time to apply entries and the longest silence of the leader, from the histograms of the nodes. */
-import type { Values } from "../figures.js";
-import type { SlctCluster } from "../slct.js";
+import type { Values } from "../figures.ts";
+import type { SlctCluster } from "../slct.ts";
 
 /** For each upper bound, the number of observations that were not longer. */
 type Buckets = ReadonlyMap<number, number>;

@@ -5,7 +5,7 @@
  * In the open loop, latency counts from the time when the request should have begun. So a stall of the service delays
  * all requests that were due during it, not only one for each connection (coordinated omission).
  */
-import type { Workload } from "./workload.js";
+import type { Workload } from "./workload.ts";
 
 export interface Clock {
   nowMs(): number;

@@ -1,8 +1,8 @@
 /** The workloads of slct. They check the content of every response, not only its status. */
-import { callbacks } from "./callbacks.js";
-import type { Connection } from "./connection.js";
-import { percentile } from "./statistics.js";
-import { expectResponse, freshPrefix, contains, textOf, type Workload } from "./workload.js";
+import { callbacks } from "./callbacks.ts";
+import type { Connection } from "./connection.ts";
+import { percentile } from "./statistics.ts";
+import { expectResponse, freshPrefix, contains, textOf, type Workload } from "./workload.ts";
 
 export type SlctWorkload = Workload<Connection>;
 

@@ -9,9 +9,9 @@ import {
   pollSleepMs,
   queueConcurrency,
   stepPageLength,
-} from "../workflows/engine.js";
-import type { Input, Page, Programs, Queue } from "../workflows/engine.js";
-import { packagesIn } from "./packages.js";
+} from "../workflows/engine.ts";
+import type { Input, Page, Programs, Queue } from "../workflows/engine.ts";
+import { packagesIn } from "./packages.ts";
 
 export interface Order {
   readonly program: Exclude<keyof Programs, "queue" | "dispatch"> | keyof Queue;

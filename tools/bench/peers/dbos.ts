@@ -3,11 +3,11 @@
  * IPC. That is the fastest way with DBOS: runs from its client would wait in a queue that the worker polls.
  */
 import { resolve } from "node:path";
-import type { Engine } from "../workflows/engine.js";
-import { startWorker } from "../workflows/worker-process.js";
-import type { DbosResponse, Order } from "./dbos-worker.js";
-import { install } from "./packages.js";
-import { openPostgres } from "./postgres.js";
+import type { Engine } from "../workflows/engine.ts";
+import { startWorker } from "../workflows/worker-process.ts";
+import type { DbosResponse, Order } from "./dbos-worker.ts";
+import { install } from "./packages.ts";
+import { openPostgres } from "./postgres.ts";
 
 const versions = { "@dbos-inc/dbos-sdk": "5.3.0" };
 

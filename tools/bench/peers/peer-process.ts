@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
-import { poll } from "../../../src/cli/local/cluster-status.js";
-import { logTail, stop } from "../../../src/cli/local/node-process.js";
+import { poll } from "../../../src/cli/local/cluster-status.ts";
+import { logTail, stop } from "../../../src/cli/local/node-process.ts";
 
 const readyMs = 90_000;
 const requestMs = 5000;

@@ -3,10 +3,10 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { poll } from "../../../src/cli/local/cluster-status.js";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
-import { logTail } from "../../../src/cli/local/node-process.js";
-import { startPeer, type PeerProcess } from "./peer-process.js";
+import { poll } from "../../../src/cli/local/cluster-status.ts";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { logTail } from "../../../src/cli/local/node-process.ts";
+import { startPeer, type PeerProcess } from "./peer-process.ts";
 
 const debianDir = "/usr/lib/postgresql";
 const readyMs = 60_000;

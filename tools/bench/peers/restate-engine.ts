@@ -1,7 +1,7 @@
 /** Restate as a workflow engine, through its own client. The workflows are in restate-service.ts. */
-import type { Engine } from "../workflows/engine.js";
-import { packagesIn } from "./packages.js";
-import { openRestate, type RestateOptions } from "./restate.js";
+import type { Engine } from "../workflows/engine.ts";
+import { packagesIn } from "./packages.ts";
+import { openRestate, type RestateOptions } from "./restate.ts";
 
 interface Handle {
   workflowSubmit(input: unknown): Promise<unknown>;

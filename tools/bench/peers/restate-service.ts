@@ -2,7 +2,7 @@
  * The service that Restate calls: `node restate-service.js HOME PORT`, where HOME has Restate's packages.
  */
 import { createServer } from "node:http2";
-import { loopback } from "../../../src/cli/local/free-ports.js";
+import { loopback } from "../../../src/cli/local/free-ports.ts";
 import {
   advance,
   childPageLength,
@@ -16,8 +16,8 @@ import {
   type Page,
   type Parcel,
   type Shift,
-} from "../workflows/engine.js";
-import { packagesIn } from "./packages.js";
+} from "../workflows/engine.ts";
+import { packagesIn } from "./packages.ts";
 
 interface Context {
   sleep(ms: number): Promise<void>;

@@ -1,10 +1,10 @@
 /** Nodes of Restate, with replication 2 if there are several, and one service that runs in Node.js. */
 import { join, resolve } from "node:path";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
-import { startWorker, type WorkerProcess } from "../workflows/worker-process.js";
-import { install } from "./packages.js";
-import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
-import { freshPrefix } from "../load/workload.js";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { startWorker, type WorkerProcess } from "../workflows/worker-process.ts";
+import { install } from "./packages.ts";
+import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.ts";
+import { freshPrefix } from "../load/workload.ts";
 
 const versions = {
   "@restatedev/restate-server": "1.8.1",

@@ -7,14 +7,14 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Found } from "../figures.js";
-import { median } from "../load/statistics.js";
-import type { BenchOptions } from "../options.js";
-import { SlctCluster, type SlctOptions } from "../slct.js";
-import { measureRound, type Round } from "../workflows/round.js";
-import { openSlct, type SlctEngine } from "../workflows/slct-engine.js";
-import { figureName, nodesText } from "../workflows/workloads.js";
-import { rowsOf } from "./workflows.js";
+import type { Found } from "../figures.ts";
+import { median } from "../load/statistics.ts";
+import type { BenchOptions } from "../options.ts";
+import { SlctCluster, type SlctOptions } from "../slct.ts";
+import { measureRound, type Round } from "../workflows/round.ts";
+import { openSlct, type SlctEngine } from "../workflows/slct-engine.ts";
+import { figureName, nodesText } from "../workflows/workloads.ts";
+import { rowsOf } from "./workflows.ts";
 
 /** A backup that is further behind does not do all its work, so its cost would look too low. */
 const lagMsMax = 5000;

@@ -1,15 +1,15 @@
 /** Measures ten steps on two cells at once, in turns with one cell. Cells share nothing, so a step should cost the same CPU. */
 import { join } from "node:path";
-import type { Found } from "../figures.js";
-import { median, rangeOf, sum } from "../load/statistics.js";
-import type { BenchOptions } from "../options.js";
-import { SlctCluster } from "../slct.js";
-import { alternate } from "../turns.js";
-import type { Engine } from "../workflows/engine.js";
-import { measureRound, type Round } from "../workflows/round.js";
-import { openSlct } from "../workflows/slct-engine.js";
-import { figureName, tenSteps } from "../workflows/workloads.js";
-import { medians } from "./workflows.js";
+import type { Found } from "../figures.ts";
+import { median, rangeOf, sum } from "../load/statistics.ts";
+import type { BenchOptions } from "../options.ts";
+import { SlctCluster } from "../slct.ts";
+import { alternate } from "../turns.ts";
+import type { Engine } from "../workflows/engine.ts";
+import { measureRound, type Round } from "../workflows/round.ts";
+import { openSlct } from "../workflows/slct-engine.ts";
+import { figureName, tenSteps } from "../workflows/workloads.ts";
+import { medians } from "./workflows.ts";
 
 export async function cells(dir: string, options: BenchOptions, found: Found): Promise<void> {
   const clusters: SlctCluster[] = [];

@@ -3,11 +3,11 @@
  * every acknowledged state still exists.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { BenchResponse, Connection } from "../load/connection.js";
-import type { Found } from "../figures.js";
-import { longestGap, sum, summarize } from "../load/statistics.js";
-import type { SlctCluster } from "../slct.js";
-import { expectResponse, freshPrefix, textOf } from "../load/workload.js";
+import type { BenchResponse, Connection } from "../load/connection.ts";
+import type { Found } from "../figures.ts";
+import { longestGap, sum, summarize } from "../load/statistics.ts";
+import type { SlctCluster } from "../slct.ts";
+import { expectResponse, freshPrefix, textOf } from "../load/workload.ts";
 
 const watchMs = 4000;
 const settleMs = 1000;

@@ -2,22 +2,22 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { storeName } from "../../../cluster/snapshots/install.js";
-import { poll } from "../../../src/cli/local/cluster-status.js";
-import type { Found } from "../figures.js";
-import { Clock } from "../full/clock.js";
-import { copyToNode } from "../full/copy.js";
-import { fillStore, type Filled } from "../full/fill.js";
-import { Paced } from "../full/paced.js";
-import { recordTape } from "../full/tape.js";
-import { freeze, thaw, whileThawed } from "../load/freeze.js";
-import { median, rangeOf } from "../load/statistics.js";
-import { diskBytes } from "../load/usage.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import { SlctCluster } from "../slct.js";
-import type { Engine } from "../workflows/engine.js";
-import { openSlct } from "../workflows/slct-engine.js";
-import { mixedRuns, nodesText, oneStep, type Run } from "../workflows/workloads.js";
+import { storeName } from "../../../cluster/snapshots/install.ts";
+import { poll } from "../../../src/cli/local/cluster-status.ts";
+import type { Found } from "../figures.ts";
+import { Clock } from "../full/clock.ts";
+import { copyToNode } from "../full/copy.ts";
+import { fillStore, type Filled } from "../full/fill.ts";
+import { Paced } from "../full/paced.ts";
+import { recordTape } from "../full/tape.ts";
+import { freeze, thaw, whileThawed } from "../load/freeze.ts";
+import { median, rangeOf } from "../load/statistics.ts";
+import { diskBytes } from "../load/usage.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import { SlctCluster } from "../slct.ts";
+import type { Engine } from "../workflows/engine.ts";
+import { openSlct } from "../workflows/slct-engine.ts";
+import { mixedRuns, nodesText, oneStep, type Run } from "../workflows/workloads.ts";
 
 /** For a restart, and for a new member. */
 const readyMsMax = 3_600_000;

@@ -4,14 +4,14 @@
  */
 import { loadavg } from "node:os";
 import { join } from "node:path";
-import { projectDir } from "../../../src/cli/local/project.js";
-import type { Found, Values } from "../figures.js";
-import { median } from "../load/statistics.js";
-import { measure } from "../measure.js";
-import type { BenchOptions } from "../options.js";
-import { SlctCluster } from "../slct.js";
-import { measureInTurns } from "../turns.js";
-import { create } from "../load/workloads.js";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import type { Found, Values } from "../figures.ts";
+import { median } from "../load/statistics.ts";
+import { measure } from "../measure.ts";
+import type { BenchOptions } from "../options.ts";
+import { SlctCluster } from "../slct.ts";
+import { measureInTurns } from "../turns.ts";
+import { create } from "../load/workloads.ts";
 
 const rounds = 3;
 const duration = { seconds: 2, warmupSeconds: 1 };

@@ -2,18 +2,18 @@
 import { join } from "node:path";
 import type { ClassicLevel } from "classic-level";
 import { Level } from "level";
-import { storeName } from "../../../cluster/snapshots/install.js";
-import { poll } from "../../../src/cli/local/cluster-status.js";
-import type { Found, Values } from "../figures.js";
-import { diskBytes, usageOf } from "../load/usage.js";
-import { expectResponse } from "../load/workload.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import type { SlctCluster } from "../slct.js";
-import { signalled } from "../workflows/definitions.js";
-import { repeat } from "../workflows/round.js";
-import { openSlct, type SlctEngine } from "../workflows/slct-engine.js";
-import { nodesText, tenSteps } from "../workflows/workloads.js";
-import type { OnCluster } from "./scale.js";
+import { storeName } from "../../../cluster/snapshots/install.ts";
+import { poll } from "../../../src/cli/local/cluster-status.ts";
+import type { Found, Values } from "../figures.ts";
+import { diskBytes, usageOf } from "../load/usage.ts";
+import { expectResponse } from "../load/workload.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import type { SlctCluster } from "../slct.ts";
+import { signalled } from "../workflows/definitions.ts";
+import { repeat } from "../workflows/round.ts";
+import { openSlct, type SlctEngine } from "../workflows/slct-engine.ts";
+import { nodesText, tenSteps } from "../workflows/workloads.ts";
+import type { OnCluster } from "./scale.ts";
 
 const sampleCount = 10;
 /** Starts are faster than the worker, so it needs time to bring all runs to their wait. */

@@ -1,18 +1,18 @@
 /** Fills a cluster with waiting runs. How long does a query over all of them take, and how long do commits wait meanwhile? */
 import { setTimeout as pause } from "node:timers/promises";
-import { ownChannels } from "../../../protocol/names.js";
-import type { SpawnBody } from "../../../protocol/http/requests.js";
-import type { Client } from "../../../sdk/client.js";
-import type { Found } from "../figures.js";
-import { machineClock, openLoop, Samples } from "../load/loops.js";
-import { sum, summarize } from "../load/statistics.js";
-import { usageOf } from "../load/usage.js";
-import { expectResponse } from "../load/workload.js";
-import { create } from "../load/workloads.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import type { SlctCluster } from "../slct.js";
-import { delivery } from "../workflows/definitions.js";
-import { openSlct } from "../workflows/slct-engine.js";
+import { ownChannels } from "../../../protocol/names.ts";
+import type { SpawnBody } from "../../../protocol/http/requests.ts";
+import type { Client } from "../../../sdk/client.ts";
+import type { Found } from "../figures.ts";
+import { machineClock, openLoop, Samples } from "../load/loops.ts";
+import { sum, summarize } from "../load/statistics.ts";
+import { usageOf } from "../load/usage.ts";
+import { expectResponse } from "../load/workload.ts";
+import { create } from "../load/workloads.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import type { SlctCluster } from "../slct.ts";
+import { delivery } from "../workflows/definitions.ts";
+import { openSlct } from "../workflows/slct-engine.ts";
 
 const cities = ["Berlin", "Hamburg", "Lisbon", "Osaka"];
 const type = delivery.name;

@@ -1,7 +1,7 @@
 /** Ways to fill the service with many items. Each has an operation whose cost must not depend on their number. */
-import type { Connection } from "../load/connection.js";
-import { expectResponse, textOf, type Workload } from "../load/workload.js";
-import { lockIn } from "../load/workloads.js";
+import type { Connection } from "../load/connection.ts";
+import { expectResponse, textOf, type Workload } from "../load/workload.ts";
+import { lockIn } from "../load/workloads.ts";
 
 export interface Scenario {
   readonly name: string;

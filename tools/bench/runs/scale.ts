@@ -5,16 +5,16 @@
  * two sizes are minutes apart, and in that time the speed of a machine changes more than the cost.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Found, Values } from "../figures.js";
-import { fill } from "../load/fill.js";
-import { watchLongest } from "../load/histograms.js";
-import { measure } from "../measure.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import { probeOf, scenarios, sizesOf, type Scenario } from "./scale-scenarios.js";
-import type { SlctCluster } from "../slct.js";
-import { timersAtOnce, timersOn } from "./timers-at-once.js";
-import { usageOf } from "../load/usage.js";
-import { measureInTurns } from "../turns.js";
+import type { Found, Values } from "../figures.ts";
+import { fill } from "../load/fill.ts";
+import { watchLongest } from "../load/histograms.ts";
+import { measure } from "../measure.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import { probeOf, scenarios, sizesOf, type Scenario } from "./scale-scenarios.ts";
+import type { SlctCluster } from "../slct.ts";
+import { timersAtOnce, timersOn } from "./timers-at-once.ts";
+import { usageOf } from "../load/usage.ts";
+import { measureInTurns } from "../turns.ts";
 
 const probers = 16;
 const quietCores = 0.1;

@@ -1,14 +1,14 @@
 /** Sends large requests, with small ones at the same time, to measure how long a large request blocks a node. */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Found, Values } from "../figures.js";
-import type { BenchResponse, Connection } from "../load/connection.js";
-import { fill } from "../load/fill.js";
-import { machineClock, openLoop, Samples } from "../load/loops.js";
-import { median, summarize } from "../load/statistics.js";
-import { expectResponse, freshPrefix } from "../load/workload.js";
-import { create, lockIn } from "../load/workloads.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import type { SlctCluster } from "../slct.js";
+import type { Found, Values } from "../figures.ts";
+import type { BenchResponse, Connection } from "../load/connection.ts";
+import { fill } from "../load/fill.ts";
+import { machineClock, openLoop, Samples } from "../load/loops.ts";
+import { median, summarize } from "../load/statistics.ts";
+import { expectResponse, freshPrefix } from "../load/workload.ts";
+import { create, lockIn } from "../load/workloads.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import type { SlctCluster } from "../slct.ts";
 
 interface Large {
   readonly name: string;

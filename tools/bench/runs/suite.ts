@@ -1,9 +1,9 @@
 /** Measures every workload with each number of connections, in a closed loop or at a fixed rate. */
-import type { Found } from "../figures.js";
-import { measure } from "../measure.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import type { SlctCluster } from "../slct.js";
-import { workloads } from "../load/workloads.js";
+import type { Found } from "../figures.ts";
+import { measure } from "../measure.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import type { SlctCluster } from "../slct.ts";
+import { workloads } from "../load/workloads.ts";
 
 export async function suite(cluster: SlctCluster, options: BenchOptions, found: Found): Promise<void> {
   for (const connections of options.connections) {

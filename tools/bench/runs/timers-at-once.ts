@@ -1,15 +1,15 @@
 /** Sets many timers that are due in the same millisecond, and sends small requests when they are due. */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Found, Values } from "../figures.js";
-import { summarize } from "../load/statistics.js";
-import { machineClock, openLoop, Samples } from "../load/loops.js";
-import { snapshot, spent } from "../measure.js";
-import type { BenchOptions } from "../options.js";
-import { fill } from "../load/fill.js";
-import { watchLongest } from "../load/histograms.js";
-import { sizesOf } from "./scale-scenarios.js";
-import type { SlctCluster } from "../slct.js";
-import { create } from "../load/workloads.js";
+import type { Found, Values } from "../figures.ts";
+import { summarize } from "../load/statistics.ts";
+import { machineClock, openLoop, Samples } from "../load/loops.ts";
+import { snapshot, spent } from "../measure.ts";
+import type { BenchOptions } from "../options.ts";
+import { fill } from "../load/fill.ts";
+import { watchLongest } from "../load/histograms.ts";
+import { sizesOf } from "./scale-scenarios.ts";
+import type { SlctCluster } from "../slct.ts";
+import { create } from "../load/workloads.ts";
 
 export const timersOn = [
   { name: "timers due at once", nodes: 3 },

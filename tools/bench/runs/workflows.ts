@@ -4,20 +4,20 @@
  * cluster of Restate take each other for dead, and need seconds to recover.
  */
 import { join } from "node:path";
-import type { Found, Values } from "../figures.js";
-import { freeze, thaw, whileThawed } from "../load/freeze.js";
-import { median, rangeOf } from "../load/statistics.js";
-import { deviceWrittenBytes } from "../load/usage.js";
-import { isChosen, type BenchOptions } from "../options.js";
-import { openDbos } from "../peers/dbos.js";
-import { openRestateEngine } from "../peers/restate-engine.js";
-import { SlctCluster, type SlctOptions } from "../slct.js";
-import { openCheckout } from "../workflows/checkout.js";
-import type { Engine } from "../workflows/engine.js";
-import { canRunWorkflows } from "../workflows/python-worker.js";
-import { measureRound, type Round } from "../workflows/round.js";
-import { openSlct } from "../workflows/slct-engine.js";
-import { figureName, nodesText, workflowLoads, type WorkflowLoad } from "../workflows/workloads.js";
+import type { Found, Values } from "../figures.ts";
+import { freeze, thaw, whileThawed } from "../load/freeze.ts";
+import { median, rangeOf } from "../load/statistics.ts";
+import { deviceWrittenBytes } from "../load/usage.ts";
+import { isChosen, type BenchOptions } from "../options.ts";
+import { openDbos } from "../peers/dbos.ts";
+import { openRestateEngine } from "../peers/restate-engine.ts";
+import { SlctCluster, type SlctOptions } from "../slct.ts";
+import { openCheckout } from "../workflows/checkout.ts";
+import type { Engine } from "../workflows/engine.ts";
+import { canRunWorkflows } from "../workflows/python-worker.ts";
+import { measureRound, type Round } from "../workflows/round.ts";
+import { openSlct } from "../workflows/slct-engine.ts";
+import { figureName, nodesText, workflowLoads, type WorkflowLoad } from "../workflows/workloads.ts";
 
 interface Row {
   readonly load: WorkflowLoad;

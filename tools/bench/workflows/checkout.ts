@@ -2,9 +2,9 @@
 import { cpSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { builtFile } from "../../../src/cli/local/project.js";
-import type { SlctCluster } from "../slct.js";
-import type { openSlct, SlctEngine } from "./slct-engine.js";
+import { builtFile } from "../../../src/cli/local/project.ts";
+import type { SlctCluster } from "../slct.ts";
+import type { openSlct, SlctEngine } from "./slct-engine.ts";
 
 /** @param dir gets a copy of the built benchmark, in which the imports of the SDK lead to the other checkout */
 export async function openCheckout(

@@ -1,5 +1,5 @@
 /** The measured workflows in slct's SDK, with default options. `Programs` in engine.ts says what they do. */
-import { typed, workflow } from "../../../sdk/sdk.js";
+import { typed, workflow } from "../../../sdk/sdk.ts";
 import {
   advance,
   childPageLength,
@@ -14,7 +14,7 @@ import {
   type Input,
   type Parcel,
   type Shift,
-} from "./engine.js";
+} from "./engine.ts";
 
 export const chain = workflow("chain", { version: 1 }, async (p, { seed, count }: Input) => {
   let value = seed;

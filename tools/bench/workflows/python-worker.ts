@@ -2,8 +2,8 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { projectDir } from "../../../src/cli/local/project.js";
-import type { RunningWorker } from "./worker-process.js";
+import { projectDir } from "../../../src/cli/local/project.ts";
+import type { RunningWorker } from "./worker-process.ts";
 
 export function canRunWorkflows(python: string): boolean {
   return spawnSync(python, ["-c", "import sys, httpx; assert sys.version_info >= (3, 11)"]).status === 0;

@@ -1,8 +1,8 @@
 /** One measurement of one workload on one workflow engine, in a closed loop. */
-import { median, percentile, sum } from "../load/statistics.js";
-import { ownCpuSeconds, treeCpuSeconds } from "../load/usage.js";
-import type { Engine } from "./engine.js";
-import type { WorkflowLoad } from "./workloads.js";
+import { median, percentile, sum } from "../load/statistics.ts";
+import { ownCpuSeconds, treeCpuSeconds } from "../load/usage.ts";
+import type { Engine } from "./engine.ts";
+import type { WorkflowLoad } from "./workloads.ts";
 
 /** The rate and all costs are per unit of the workload. The percentiles are those of whole runs. */
 export type Round = Readonly<Record<string, number>> & { readonly perSecond: number };

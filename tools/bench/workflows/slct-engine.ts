@@ -1,9 +1,9 @@
 /** slct as a workflow engine: a client in this process and a worker in another, for a cluster that already runs. */
-import { createClient, type Client } from "../../../sdk/client.js";
-import type { DefinitionRef } from "../../../sdk/values/reference.js";
-import { sum } from "../load/statistics.js";
-import { metric } from "../load/usage.js";
-import type { SlctCluster } from "../slct.js";
+import { createClient, type Client } from "../../../sdk/client.ts";
+import type { DefinitionRef } from "../../../sdk/values/reference.ts";
+import { sum } from "../load/statistics.ts";
+import { metric } from "../load/usage.ts";
+import type { SlctCluster } from "../slct.ts";
 import {
   atOnce,
   chain,
@@ -16,10 +16,10 @@ import {
   poll,
   queued,
   signalled,
-} from "./definitions.js";
-import type { Engine, Programs } from "./engine.js";
-import { startPythonWorker } from "./python-worker.js";
-import { startWorker } from "./worker-process.js";
+} from "./definitions.ts";
+import type { Engine, Programs } from "./engine.ts";
+import { startPythonWorker } from "./python-worker.ts";
+import { startWorker } from "./worker-process.ts";
 
 export interface SlctEngine extends Engine {
   readonly client: Client;

@@ -1,7 +1,7 @@
 /** The workloads of workflows. Each computes the result that a run must have, and compares it. */
 import { isDeepStrictEqual } from "node:util";
-import { sum } from "../load/statistics.js";
-import { expectResponse, freshPrefix } from "../load/workload.js";
+import { sum } from "../load/statistics.ts";
+import { expectResponse, freshPrefix } from "../load/workload.ts";
 import {
   advance,
   cartAfter,
@@ -12,7 +12,7 @@ import {
   pagedResult,
   stepPageLength,
   type Programs,
-} from "./engine.js";
+} from "./engine.ts";
 
 /** One run, from its start to its result. @throws WrongResponse */
 export type Run = (programs: Programs) => Promise<void>;

@@ -7,7 +7,7 @@
  * returned comes before all that began later. A cycle in this graph is an anomaly. Source: Elle (Kingsbury, Alvaro
  * 2020), list-append.
  */
-import type { Violation } from "../workload.js";
+import type { Violation } from "../workload.ts";
 
 export interface Append {
   readonly op: "append";

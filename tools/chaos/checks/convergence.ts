@@ -1,9 +1,9 @@
 /** Checks that without load, all nodes come to the same log index and hold the same records. */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import type { NodeOut } from "../../../protocol/http/responses.js";
-import type { ChaosCluster } from "../cluster.js";
-import type { Violation } from "../workload.js";
+import type { NodeOut } from "../../../protocol/http/responses.ts";
+import type { ChaosCluster } from "../cluster.ts";
+import type { Violation } from "../workload.ts";
 
 const stepMs = 100;
 

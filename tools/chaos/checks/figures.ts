@@ -1,6 +1,6 @@
 /** The report of a run, which `npm run chaos -- --json` writes. */
-import type { ProxyCounts } from "../network/proxy.js";
-import { kinds, type Kind, type Violation } from "../workload.js";
+import type { ProxyCounts } from "../network/proxy.ts";
+import { kinds, type Kind, type Violation } from "../workload.ts";
 
 export interface Episode {
   readonly fault: string;

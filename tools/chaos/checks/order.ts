@@ -2,8 +2,8 @@
  * Compares the log indices of all responses, over all objects and clients. An operation that began after another one had
  * returned must not have a smaller index. A read with a smaller index is stale.
  */
-import type { Operation } from "./history.js";
-import type { Violation } from "../workload.js";
+import type { Operation } from "./history.ts";
+import type { Violation } from "../workload.ts";
 
 type Responded = Operation & { readonly index: number };
 

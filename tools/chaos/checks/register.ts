@@ -1,5 +1,5 @@
 /** The model of a state as a register with a version: the allowed responses to a read, a write and a compare-and-set. */
-import type { Call, Model } from "./linearizability.js";
+import type { Call, Model } from "./linearizability.ts";
 
 export interface Register {
   readonly version: number;

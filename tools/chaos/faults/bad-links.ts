@@ -1,9 +1,9 @@
 /** Links that are slow, or that damage, cut or repeat messages. Only proxies can do this. */
 import { setTimeout as pause } from "node:timers/promises";
-import { needsProxies, proxies, type Fault, type Context } from "../fault.js";
-import type { Undo } from "../undo.js";
-import type { Impairment } from "../network/pipe.js";
-import { clients, type Imposed } from "../network/proxy-network.js";
+import { needsProxies, proxies, type Fault, type Context } from "../fault.ts";
+import type { Undo } from "../undo.ts";
+import type { Impairment } from "../network/pipe.ts";
+import { clients, type Imposed } from "../network/proxy-network.ts";
 
 const group = "network";
 const missing = needsProxies;

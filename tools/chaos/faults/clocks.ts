@@ -1,7 +1,7 @@
 /** Wall clocks that are wrong by up to an hour, or that jump back and forth. */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Fault, Context } from "../fault.js";
-import type { Undo } from "../undo.js";
+import type { Fault, Context } from "../fault.ts";
+import type { Undo } from "../undo.ts";
 
 const group = "clock";
 const missing = ({ clocks }: Context) => (clocks === undefined ? "clocks cannot be shifted here" : undefined);

@@ -15,9 +15,9 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { removable, someNode, type Fault, type Context } from "../fault.js";
-import { removeNode, addNode } from "../operator.js";
-import type { Undo } from "../undo.js";
+import { removable, someNode, type Fault, type Context } from "../fault.ts";
+import { removeNode, addNode } from "../operator.ts";
+import type { Undo } from "../undo.ts";
 
 const group = "disk";
 const stepMs = 50;

@@ -1,7 +1,7 @@
 /** A node that exits, stalls or throws an error at a failpoint (cluster/failpoint.ts). */
-import { sites } from "../../../cluster/failpoint.js";
-import type { Action } from "../arming.js";
-import type { Fault } from "../fault.js";
+import { sites } from "../../../cluster/failpoint.ts";
+import type { Action } from "../arming.ts";
+import type { Fault } from "../fault.ts";
 
 const group = "failpoint";
 

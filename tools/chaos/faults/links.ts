@@ -1,7 +1,7 @@
 /** Links that are cut, in one direction or both, for a while or again and again. Every kind of network can do this. */
 import { setTimeout as pause } from "node:timers/promises";
-import { someNode, type Fault, type Context } from "../fault.js";
-import { undoAll, type Undo } from "../undo.js";
+import { someNode, type Fault, type Context } from "../fault.ts";
+import { undoAll, type Undo } from "../undo.ts";
 
 const group = "network";
 

@@ -3,9 +3,9 @@
  * So another fault can happen during the change.
  */
 import { rmSync } from "node:fs";
-import { removable, type Fault, type Context } from "../fault.js";
-import { removeNode, addNode, handOver } from "../operator.js";
-import type { Undo } from "../undo.js";
+import { removable, type Fault, type Context } from "../fault.ts";
+import { removeNode, addNode, handOver } from "../operator.ts";
+import type { Undo } from "../undo.ts";
 
 const group = "members";
 const transfers = 3;

@@ -1,7 +1,7 @@
 /** Nodes that die, are stopped, or are restarted. */
 import { setTimeout as pause } from "node:timers/promises";
-import { someNode, type Fault, type Context } from "../fault.js";
-import type { Undo } from "../undo.js";
+import { someNode, type Fault, type Context } from "../fault.ts";
+import type { Undo } from "../undo.ts";
 
 const group = "process";
 

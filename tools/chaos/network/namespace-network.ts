@@ -5,9 +5,9 @@
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { readlinkSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { isInside } from "./namespaces.js";
-import type { Network, NodeAddresses } from "./network.js";
-import { undoAll, type Undo } from "../undo.js";
+import { isInside } from "./namespaces.ts";
+import type { Network, NodeAddresses } from "./network.ts";
+import { undoAll, type Undo } from "../undo.ts";
 
 const bridge = "chaos0";
 const subnet = "10.99.0";

@@ -2,8 +2,8 @@
  * The network of a run: the addresses of its nodes, and how to break the links between them. There are two kinds:
  * proxies in this process (proxy-network.ts), and network namespaces of the kernel (namespace-network.ts).
  */
-import type { ClusterMember } from "../../../src/cli/local/cluster-file.js";
-import type { Undo } from "../undo.js";
+import type { ClusterMember } from "../../../src/cli/local/cluster-file.ts";
+import type { Undo } from "../undo.ts";
 
 /** The addresses of a node, and how to start it there. */
 export interface NodeAddresses {

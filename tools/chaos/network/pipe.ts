@@ -1,7 +1,7 @@
 /** One direction of a connection through a proxy. It passes bytes on, and can delay, damage or drop them. */
 import { performance } from "node:perf_hooks";
 import type { Socket } from "node:net";
-import type { Random } from "../../random.js";
+import type { Random } from "../../random.ts";
 
 /** What happens to the bytes of one direction. */
 export interface Impairment {

@@ -2,13 +2,13 @@
  * A network of TCP proxies in this process: one in front of each peer port and each API port, with rules for each pair
  * of dialer and node. It needs no permissions, and it can also flip bits, repeat requests and cut messages short.
  */
-import { apiOf } from "../../../src/cli/local/node-process.js";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
-import type { Network, NodeAddresses } from "./network.js";
-import type { Impairment } from "./pipe.js";
-import { Proxy, type LinkRule, type ProxyCounts } from "./proxy.js";
-import type { Random } from "../../random.js";
-import type { Undo } from "../undo.js";
+import { apiOf } from "../../../src/cli/local/node-process.ts";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import type { Network, NodeAddresses } from "./network.ts";
+import type { Impairment } from "./pipe.ts";
+import { Proxy, type LinkRule, type ProxyCounts } from "./proxy.ts";
+import type { Random } from "../../random.ts";
+import type { Undo } from "../undo.ts";
 
 /** The dialer of all connections to API ports. */
 export const clients = "clients";

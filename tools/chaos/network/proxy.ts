@@ -6,9 +6,9 @@
  * `clients`.
  */
 import { createServer, connect, type Server, type Socket } from "node:net";
-import { connectionProtocol } from "../../../protocol/http/connection.js";
-import { Pipe, type Impairment, type PipeCounts } from "./pipe.js";
-import type { Random } from "../../random.js";
+import { connectionProtocol } from "../../../protocol/http/connection.ts";
+import { Pipe, type Impairment, type PipeCounts } from "./pipe.ts";
+import type { Random } from "../../random.ts";
 
 /** Faults for the connections of one dialer. */
 export interface LinkRule {

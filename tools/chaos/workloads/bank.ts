@@ -2,8 +2,8 @@
  * Processes move tokens between channels, the accounts: they receive one from any account and send it to another. At
  * the end each token must be in exactly one place.
  */
-import { ChaosClient, type Target } from "../client.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Target } from "../client.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 interface Mover {
   readonly ID: string;

@@ -1,8 +1,8 @@
 /** Processes that callbacks continue. Each must do all of its steps, although the receiver fails now and then. */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { ChaosClient, type Target } from "../client.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Target } from "../client.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 export interface Called {
   readonly ID: string;

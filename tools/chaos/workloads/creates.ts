@@ -1,7 +1,7 @@
 /** Creates states. Each acknowledged one must exist at the end, with its data, and must have been created only once. */
-import { ChaosClient, type Target } from "../client.js";
-import { nameOf } from "../../names.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Target } from "../client.ts";
+import { nameOf } from "../../names.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 export interface Listed {
   readonly ID: string;

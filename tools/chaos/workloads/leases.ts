@@ -2,8 +2,8 @@
  * Workers poll processes and increase a count in each; some die with what they hold. Only one worker may hold a
  * process, every accepted step must count once, and an old lock must be refused.
  */
-import { ChaosClient, type Target } from "../client.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Target } from "../client.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 interface Handed {
   readonly ID: string;

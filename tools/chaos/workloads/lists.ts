@@ -3,9 +3,9 @@
  * order must explain all responses.
  */
 import { performance } from "node:perf_hooks";
-import { checkAppends, type AppendOperation } from "../checks/append-graph.js";
-import { ChaosClient, isUntouched, type Target } from "../client.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { checkAppends, type AppendOperation } from "../checks/append-graph.ts";
+import { ChaosClient, isUntouched, type Target } from "../client.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 interface ListState {
   readonly ID: string;

@@ -3,8 +3,8 @@
  * may arrive. Some sends are not repeated when there is no response, so their outcome stays unknown.
  */
 import { performance } from "node:perf_hooks";
-import { ChaosClient, isUntouched, type Target } from "../client.js";
-import { loops, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, isUntouched, type Target } from "../client.ts";
+import { loops, wrong, type Violation, type Workload } from "../workload.ts";
 
 export interface Sent {
   readonly chan: string;

@@ -2,8 +2,8 @@
  * Two clients send to two cases of one select at the same time. Only one may succeed, and the state must have its
  * value.
  */
-import { ChaosClient, type Reply, type Target } from "../client.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Reply, type Target } from "../client.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 interface Raced {
   readonly Selects: readonly {

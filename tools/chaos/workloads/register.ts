@@ -3,17 +3,17 @@
  * some outcomes stay unknown. The history of each register must be linearizable. All clients use the same lock.
  */
 import { performance } from "node:perf_hooks";
-import { ChaosClient, isUntouched, type Reply, type Target } from "../client.js";
-import { checkLinearizable } from "../checks/linearizability.js";
+import { ChaosClient, isUntouched, type Reply, type Target } from "../client.ts";
+import { checkLinearizable } from "../checks/linearizability.ts";
 import {
   registerModel,
   type Register,
   type RegisterCall,
   type RegisterInput,
   type RegisterOutput,
-} from "../checks/register.js";
-import { nameOf } from "../../names.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+} from "../checks/register.ts";
+import { nameOf } from "../../names.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 interface Key {
   readonly id: string;

@@ -1,6 +1,6 @@
 /** Values through unbuffered channels. Each acknowledged value must be received exactly once, and no other values. */
-import { ChaosClient, type Target } from "../client.js";
-import { loops, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Target } from "../client.ts";
+import { loops, wrong, type Violation, type Workload } from "../workload.ts";
 
 const chans = 2;
 const waitSeconds = 2;

@@ -1,8 +1,8 @@
 /** Sets timers. Each acknowledged one must fire once and not early, and a worker must get its state. */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { ChaosClient, type Target } from "../client.js";
-import { loops, statePath, wrong, type Violation, type Workload } from "../workload.js";
+import { ChaosClient, type Target } from "../client.ts";
+import { loops, statePath, wrong, type Violation, type Workload } from "../workload.ts";
 
 interface Fired {
   readonly ID: string;

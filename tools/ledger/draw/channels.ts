@@ -1,8 +1,8 @@
 /**
  * Draws a case in which orders and couriers meet at channels, while their runs and their workers are interrupted.
  */
-import { streamSeed } from "../../random.js";
-import { channelNames, uses } from "../case.js";
+import { streamSeed } from "../../random.ts";
+import { channelNames, uses } from "../case.ts";
 import type {
   Action,
   Block,
@@ -14,10 +14,10 @@ import type {
   Side,
   Statement,
   StatementOf,
-} from "../case.js";
-import { Dice } from "./dice.js";
-import { drawDeed } from "./draw.js";
-import type { Scene } from "./themes.js";
+} from "../case.ts";
+import { Dice } from "./dice.ts";
+import { drawDeed } from "./draw.ts";
+import type { Scene } from "./themes.ts";
 
 /** A seed uses most the first of its channels, because runs would seldom meet otherwise. */
 interface Style {

@@ -1,7 +1,7 @@
 /**
  * The random choices from which cases are made.
  */
-import { Random } from "../../random.js";
+import { Random } from "../../random.ts";
 
 export class Dice {
   readonly #random: Random;

@@ -1,7 +1,7 @@
 /**
  * Draws the case of a seed: a theme, a program, and a story that fits both.
  */
-import { streamSeed } from "../../random.js";
+import { streamSeed } from "../../random.ts";
 import {
   channelNames,
   uses,
@@ -12,12 +12,12 @@ import {
   type Deed,
   type Program,
   type Repair,
-} from "../case.js";
-import { Dice } from "./dice.js";
-import { drawProgram } from "./program.js";
-import { drawQueue } from "./queue.js";
-import { drawWindow } from "./window.js";
-import { errorThemes, themes, type Scene, type Theme } from "./themes.js";
+} from "../case.ts";
+import { Dice } from "./dice.ts";
+import { drawProgram } from "./program.ts";
+import { drawQueue } from "./queue.ts";
+import { drawWindow } from "./window.ts";
+import { errorThemes, themes, type Scene, type Theme } from "./themes.ts";
 
 /** Each story continues with up to two of these. */
 const laterScenes: readonly Scene[] = [

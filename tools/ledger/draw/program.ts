@@ -9,9 +9,9 @@ import {
   type Program,
   type Statement,
   type Compensation,
-} from "../case.js";
-import type { Dice } from "./dice.js";
-import type { Kind, Theme } from "./themes.js";
+} from "../case.ts";
+import type { Dice } from "./dice.ts";
+import type { Kind, Theme } from "./themes.ts";
 
 /** What a `catch` or a `finally` does. */
 const cleanUps: readonly Kind[] = ["charge", "charge", "charge", "activity", "call", "sleep"];

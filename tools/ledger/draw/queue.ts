@@ -1,8 +1,8 @@
 /**
  * Draws a case in which runs queue at a limit of 1, while priorities, full workers, deployments and stops try to change their order.
  */
-import type { Action, Case, Deed, Program } from "../case.js";
-import type { Dice } from "./dice.js";
+import type { Action, Case, Deed, Program } from "../case.ts";
+import type { Dice } from "./dice.ts";
 
 export function drawQueue(dice: Dice): Omit<Case, "seed"> {
   const charge = { kind: "charge", seconds: dice.maybe(0.5, 3) } as const;

@@ -2,7 +2,7 @@
  * Each seed has a theme: a few kinds of statements and actions that it uses most. With all kinds at once, the same two features
  * would seldom meet.
  */
-import type { Action, Statement } from "../case.js";
+import type { Action, Statement } from "../case.ts";
 
 /** Programs with channels have a draw of their own, in channels.ts. */
 export type Kind = Exclude<Statement["kind"], "offer" | "role" | "defer">;

@@ -1,8 +1,8 @@
 /**
  * Draws a case in which events pass a batch or a debounce, while crashes, deployments and an operator try to lose or repeat them.
  */
-import type { Action, Case, Deed, Program } from "../case.js";
-import type { Dice } from "./dice.js";
+import type { Action, Case, Deed, Program } from "../case.ts";
+import type { Dice } from "./dice.ts";
 
 export function drawWindow(dice: Dice): Omit<Case, "seed"> {
   const program: Program = {

@@ -1,14 +1,14 @@
 /**
  * Makes the definitions of a program with the SDK of one release: its workflows, an activity, an object and the desk.
  */
-import type * as sdk from "../../../sdk/sdk.js";
-import { numbersOf, ratePeriodMs, uses, workflowNames } from "../case.js";
-import type { Definition, Program, WorkflowName } from "../case.js";
-import type { Order, Output } from "../history.js";
-import { execute, retry, type Code, type Credit, type Input } from "./statements.js";
-import { beginTally } from "./tally.js";
-import type { Build, Sdk } from "./types.js";
-import { windowWorkflowsOf } from "./windows.js";
+import type * as sdk from "../../../sdk/sdk.ts";
+import { numbersOf, ratePeriodMs, uses, workflowNames } from "../case.ts";
+import type { Definition, Program, WorkflowName } from "../case.ts";
+import type { Order, Output } from "../history.ts";
+import { execute, retry, type Code, type Credit, type Input } from "./statements.ts";
+import { beginTally } from "./tally.ts";
+import type { Build, Sdk } from "./types.ts";
+import { windowWorkflowsOf } from "./windows.ts";
 
 export type Definitions = Pick<sdk.WorkerOptions, "workflows" | "activities">;
 

@@ -1,12 +1,12 @@
 /**
  * Executes an offer as workflow code: sends and receives at the channels that all runs and clients share.
  */
-import type { Case as SelectCase } from "../../../sdk/client.js";
-import type { Awaiting, channel, WorkflowContext } from "../../../sdk/sdk.js";
-import { limitMs } from "../../../sdk/values/duration.js";
-import type { OfferCase, StatementOf } from "../case.js";
-import type { Report } from "../history.js";
-import { valueOf } from "./paths.js";
+import type { Case as SelectCase } from "../../../sdk/client.ts";
+import type { Awaiting, channel, WorkflowContext } from "../../../sdk/sdk.ts";
+import { limitMs } from "../../../sdk/values/duration.ts";
+import type { OfferCase, StatementOf } from "../case.ts";
+import type { Report } from "../history.ts";
+import { valueOf } from "./paths.ts";
 
 type Offer = StatementOf<"offer">;
 

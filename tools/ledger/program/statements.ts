@@ -4,13 +4,13 @@
  * Each tree of statements is a correct program. A statement that would be a mistake at its place does less: for example, a take
  * inside a take takes nothing, because it could wait for itself.
  */
-import type { Case as SelectCase, DefinitionRef } from "../../../sdk/client.js";
-import type { channel, Failure, RunContext, RetryPolicy, StepContext, WorkflowContext } from "../../../sdk/sdk.js";
-import { limitMs } from "../../../sdk/values/duration.js";
-import type { Block, ChildId, Effect, Statement, StatementOf, Compensation } from "../case.js";
-import type { Order, Output, Report } from "../history.js";
-import { offer } from "./offers.js";
-import { addToTally } from "./tally.js";
+import type { Case as SelectCase, DefinitionRef } from "../../../sdk/client.ts";
+import type { channel, Failure, RunContext, RetryPolicy, StepContext, WorkflowContext } from "../../../sdk/sdk.ts";
+import { limitMs } from "../../../sdk/values/duration.ts";
+import type { Block, ChildId, Effect, Statement, StatementOf, Compensation } from "../case.ts";
+import type { Order, Output, Report } from "../history.ts";
+import { offer } from "./offers.ts";
+import { addToTally } from "./tally.ts";
 
 export interface Input {
   /** The path of a child. A run of `main` has that of its key and `life`. */

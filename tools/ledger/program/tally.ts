@@ -1,8 +1,8 @@
 /**
  * The tally that a program keeps in `p.vars`: the receipts of its own finished statements, and the sum of their amounts.
  */
-import type { WorkflowContext } from "../../../sdk/sdk.js";
-import { numberOf } from "./paths.js";
+import type { WorkflowContext } from "../../../sdk/sdk.ts";
+import { numberOf } from "./paths.ts";
 
 export interface Tally {
   readonly receipts: string[];

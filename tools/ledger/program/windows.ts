@@ -1,8 +1,8 @@
 /**
  * A window of a program: the batch or the debounce `edits`, and the workflow `index` that gets its events.
  */
-import type { Program, WindowKind } from "../case.js";
-import type { Build } from "./types.js";
+import type { Program, WindowKind } from "../case.ts";
+import type { Build } from "./types.ts";
 
 interface Edit {
   readonly n: number;

@@ -1,10 +1,10 @@
 /**
  * Draws the Python case of a seed: the case in TypeScript, without what Python lacks, and with an idiom of asyncio for each statement.
  */
-import { streamSeed } from "../../random.js";
-import { workflowNames, type Block, type Case, type Definition, type Statement } from "../case.js";
-import { Dice } from "../draw/dice.js";
-import { drawCase } from "../draw/draw.js";
+import { streamSeed } from "../../random.ts";
+import { workflowNames, type Block, type Case, type Definition, type Statement } from "../case.ts";
+import { Dice } from "../draw/dice.ts";
+import { drawCase } from "../draw/draw.ts";
 
 export function drawPythonCase(seed: number, draw = drawCase): Case {
   const dice = new Dice(streamSeed(seed, "ledger in Python"));

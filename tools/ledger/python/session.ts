@@ -1,14 +1,14 @@
 /**
  * Joins one Python worker to a host of its own. Python runs the turns, and this file the attempts, because the bank is here.
  */
-import type { Connection } from "../../../src/host/worker/session/connect.js";
-import { Host } from "../../../src/host/worker/host.js";
-import type { StepContext } from "../../../sdk/sdk.js";
-import { limitMs } from "../../../sdk/values/duration.js";
-import { numbersOf, type Program, type Statement } from "../case.js";
-import type { Order, Report } from "../history.js";
-import type { Outside } from "../program/statements.js";
-import type { Interpreter } from "./interpreter.js";
+import type { Connection } from "../../../src/host/worker/session/connect.ts";
+import { Host } from "../../../src/host/worker/host.ts";
+import type { StepContext } from "../../../sdk/sdk.ts";
+import { limitMs } from "../../../sdk/values/duration.ts";
+import { numbersOf, type Program, type Statement } from "../case.ts";
+import type { Order, Report } from "../history.ts";
+import type { Outside } from "../program/statements.ts";
+import type { Interpreter } from "./interpreter.ts";
 
 export interface PythonBuild {
   readonly interpreter: Interpreter;

@@ -1,11 +1,11 @@
 /**
  * A handover at a channel has exactly one sender and one receiver, whatever happens to their runs.
  */
-import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { channelNames, type Side } from "../case.js";
-import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
-import { lastOfEach, type Change, type EventOf, type Moment, type Run } from "../history.js";
-import { pathOfValue } from "../program/paths.js";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
+import { channelNames, type Side } from "../case.ts";
+import { before, beginning, repeats, type Facts, type Rule } from "../facts.ts";
+import { lastOfEach, type Change, type EventOf, type Moment, type Run } from "../history.ts";
+import { pathOfValue } from "../program/paths.ts";
 
 export const channelRules = {
   "value-twice": valueTwice,

@@ -1,11 +1,11 @@
 /**
  * No work is repeated unless a dry run has said so, and no run relies on work that is compensated.
  */
-import { limitMs } from "../../../sdk/values/duration.js";
-import { isWorkflowName } from "../case.js";
-import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
-import type { EventOf, Run } from "../history.js";
-import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../program/paths.js";
+import { limitMs } from "../../../sdk/values/duration.ts";
+import { isWorkflowName } from "../case.ts";
+import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.ts";
+import type { EventOf, Run } from "../history.ts";
+import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../program/paths.ts";
 
 const retentionMs = 7 * 86_400_000;
 

@@ -1,10 +1,10 @@
 /**
  * A dry run is a contract: it has the true keys, and all that the repair cancels, deletes or repeats in a fork.
  */
-import { isWorkflowName } from "../case.js";
-import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
-import { isOpen, isSameRun } from "../history.js";
-import { isWithin, nameOf } from "../program/paths.js";
+import { isWorkflowName } from "../case.ts";
+import { before, beginning, repeats, type Facts, type Rule } from "../facts.ts";
+import { isOpen, isSameRun } from "../history.ts";
+import { isWithin, nameOf } from "../program/paths.ts";
 
 export const dryRunRules = {
   "keys-untrue": keysUntrue,

@@ -1,9 +1,9 @@
 /**
  * What a run has been sent reaches its code once, unless a dry run has said that it is dropped.
  */
-import { before, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
-import { isSameRun, lastOfEach, type EventOf } from "../history.js";
-import { runOf } from "../program/paths.js";
+import { before, between, leavesOf, repeats, type Facts, type Rule } from "../facts.ts";
+import { isSameRun, lastOfEach, type EventOf } from "../history.ts";
+import { runOf } from "../program/paths.ts";
 
 export const inputRules = {
   "signal-lost": signalLost,

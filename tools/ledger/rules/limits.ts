@@ -1,10 +1,10 @@
 /**
  * Limits, rates and schedules hold across crashes and repairs.
  */
-import { numbersOf, ratePeriodMs, workflowNames, type WorkflowName } from "../case.js";
-import { before, beginning, between, repeats, type Facts, type Rule } from "../facts.js";
-import { isOpen, isSameRun, type EventOf, type Moment, type Run } from "../history.js";
-import { nameOf, runOf } from "../program/paths.js";
+import { numbersOf, ratePeriodMs, workflowNames, type WorkflowName } from "../case.ts";
+import { before, beginning, between, repeats, type Facts, type Rule } from "../facts.ts";
+import { isOpen, isSameRun, type EventOf, type Moment, type Run } from "../history.ts";
+import { nameOf, runOf } from "../program/paths.ts";
 
 export const limitRules = {
   "limit-exceeded": limitExceeded,

@@ -1,8 +1,8 @@
 /**
  * Runs pass a limit in their order, and none begins while an operator has stopped its workflow.
  */
-import { between, type Facts, type Rule } from "../facts.js";
-import type { EventOf } from "../history.js";
+import { between, type Facts, type Rule } from "../facts.ts";
+import type { EventOf } from "../history.ts";
 
 export const queueRules = {
   "limit-order": limitOrder,

@@ -1,10 +1,10 @@
 /**
  * A compensation compensates its own work, once, and is never forgotten.
  */
-import { numbersOf, statementsIn, type Program } from "../case.js";
-import { before, between, repeats, type Facts, type Rule } from "../facts.js";
-import { isOpen, isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
-import { isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../program/paths.js";
+import { numbersOf, statementsIn, type Program } from "../case.ts";
+import { before, between, repeats, type Facts, type Rule } from "../facts.ts";
+import { isOpen, isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.ts";
+import { isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../program/paths.ts";
 
 export const refundRules = {
   "refund-foreign": refundForeign,

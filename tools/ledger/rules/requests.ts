@@ -1,10 +1,10 @@
 /**
  * A start has the same effect at each entrance, a repeated request has none, and a window hands over each event once.
  */
-import { durationMs } from "../../../sdk/values/duration.js";
-import { statementsIn } from "../case.js";
-import { beginning, type Facts, type Rule } from "../facts.js";
-import { isOpen, type Run } from "../history.js";
+import { durationMs } from "../../../sdk/values/duration.ts";
+import { statementsIn } from "../case.ts";
+import { beginning, type Facts, type Rule } from "../facts.ts";
+import { isOpen, type Run } from "../history.ts";
 
 export const requestRules = {
   "start-differs": startDiffers,

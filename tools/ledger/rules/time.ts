@@ -1,11 +1,11 @@
 /**
  * The clock of a run is true, its deadlines are fair, and its timeout ends it.
  */
-import { limitMs } from "../../../sdk/values/duration.js";
-import { isWorkflowName, statementsIn, workflowNames } from "../case.js";
-import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
-import { isSameRun, lastOfEach, type EventOf } from "../history.js";
-import { isWithin, runOf } from "../program/paths.js";
+import { limitMs } from "../../../sdk/values/duration.ts";
+import { isWorkflowName, statementsIn, workflowNames } from "../case.ts";
+import { before, beginning, repeats, type Facts, type Rule } from "../facts.ts";
+import { isSameRun, lastOfEach, type EventOf } from "../history.ts";
+import { isWithin, runOf } from "../program/paths.ts";
 
 export const timeRules = {
   "clock-jumps": clockJumps,

@@ -1,11 +1,11 @@
 /**
  * The variables of a completed run have what its code has done in that history of the run, and each thing once.
  */
-import { numbersOf, statementsIn, type Program } from "../case.js";
-import { beginning, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
-import type { EventOf } from "../history.js";
-import { nameOf, numberOf, pathOfReceipt } from "../program/paths.js";
-import { amountOf, type Tally } from "../program/tally.js";
+import { numbersOf, statementsIn, type Program } from "../case.ts";
+import { beginning, leavesOf, repeats, type Facts, type Rule } from "../facts.ts";
+import type { EventOf } from "../history.ts";
+import { nameOf, numberOf, pathOfReceipt } from "../program/paths.ts";
+import { amountOf, type Tally } from "../program/tally.ts";
 
 export const varRules = { "tally-untrue": tallyUntrue } satisfies Record<string, Rule>;
 

@@ -1,15 +1,15 @@
 /**
  * Generates api/openapi.json (OpenAPI 3.1) from the rows of the routes and the types of api/contract.ts. test/check/openapi.test.ts runs it.
  */
-import { problems } from "../../../api/error-table.js";
-import { rows } from "../../../api/routes.js";
-import { index, parameters } from "../../../api/routes/parameters.js";
-import type { Row } from "../../../api/routes/route.js";
-import type { ErrorCode } from "../../../protocol/errors.js";
-import { present } from "../../../protocol/frozen/present.js";
-import { commonRules } from "./common-rules.js";
-import { examples } from "./examples.js";
-import { generateSchemas } from "./schemas.js";
+import { problems } from "../../../api/error-table.ts";
+import { rows } from "../../../api/routes.ts";
+import { index, parameters } from "../../../api/routes/parameters.ts";
+import type { Row } from "../../../api/routes/route.ts";
+import type { ErrorCode } from "../../../protocol/errors.ts";
+import { present } from "../../../protocol/frozen/present.ts";
+import { commonRules } from "./common-rules.ts";
+import { examples } from "./examples.ts";
+import { generateSchemas } from "./schemas.ts";
 
 /** The tag of a route, by the first part of its path. */
 const tags: Readonly<Record<string, string>> = {

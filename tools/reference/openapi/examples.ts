@@ -1,7 +1,7 @@
 /**
  * An example of each request body, for /openapi.json. Tests send them all.
  */
-import type { BodyName } from "../../../api/contract.js";
+import type { BodyName } from "../../../api/contract.ts";
 
 /** Waits for a payment, for at most a day. */
 const Selects = [

@@ -1,7 +1,7 @@
 /**
  * The rules of the parts that several bodies share, by the name of their schema. Each string is a line of Markdown.
  */
-import type { BodyName } from "../../../api/contract.js";
+import type { BodyName } from "../../../api/contract.ts";
 
 export const schemaRules: Readonly<Record<string, readonly string[]>> = {
   Case: [

@@ -13,8 +13,8 @@
  */
 import { join } from "node:path";
 import { createGenerator } from "ts-json-schema-generator";
-import type { BodyName, ResponseName } from "../../../api/contract.js";
-import { schemaRules } from "./schema-rules.js";
+import type { BodyName, ResponseName } from "../../../api/contract.ts";
+import { schemaRules } from "./schema-rules.ts";
 
 /** A schema refers to these types by their component, and contains all others. A recursive type must be here. */
 const components: Readonly<Record<string, ResponseName | BodyName>> = {

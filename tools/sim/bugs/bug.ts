@@ -3,7 +3,7 @@
  *
  * mutant.ts makes a copy of the sources with the bug in it, so production code needs no switches.
  */
-import type { StoreKind } from "../config.js";
+import type { StoreKind } from "../config.ts";
 
 export interface Bug {
   readonly name: string;

@@ -1,13 +1,13 @@
 /**
  * All planted bugs.
  */
-import type { Bug } from "./bug.js";
-import { engineBugs } from "./engine.js";
-import { hostBugs } from "./host.js";
-import { memberBugs } from "./members.js";
-import { raftBugs } from "./raft.js";
-import { shellBugs } from "./shell.js";
-import { storeBugs } from "./store.js";
+import type { Bug } from "./bug.ts";
+import { engineBugs } from "./engine.ts";
+import { hostBugs } from "./host.ts";
+import { memberBugs } from "./members.ts";
+import { raftBugs } from "./raft.ts";
+import { shellBugs } from "./shell.ts";
+import { storeBugs } from "./store.ts";
 
 export const bugs: readonly Bug[] = [
   ...raftBugs,

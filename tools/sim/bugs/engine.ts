@@ -1,7 +1,7 @@
 /**
  * Bugs in the select engine.
  */
-import type { Bug } from "./bug.js";
+import type { Bug } from "./bug.ts";
 
 export const engineBugs: readonly Bug[] = [
   {

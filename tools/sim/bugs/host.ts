@@ -1,7 +1,7 @@
 /**
  * Bugs in the loop that writes, sends and applies, and in the handling of restarts.
  */
-import type { Bug } from "./bug.js";
+import type { Bug } from "./bug.ts";
 
 export const hostBugs: readonly Bug[] = [
   {

@@ -1,9 +1,9 @@
 /**
  * Counts the seeds until the simulator finds a planted bug.
  */
-import { runBatch } from "../batch.js";
-import type { Bug } from "./bug.js";
-import { buildMutant } from "./mutant.js";
+import { runBatch } from "../batch.ts";
+import type { Bug } from "./bug.ts";
+import { buildMutant } from "./mutant.ts";
 
 export interface Hunt {
   /** For each start, the number of seeds up to the first that fails; undefined if none does. */

@@ -1,7 +1,7 @@
 /**
  * Bugs in changes of members and in snapshots.
  */
-import type { Bug } from "./bug.js";
+import type { Bug } from "./bug.ts";
 
 export const memberBugs: readonly Bug[] = [
   {

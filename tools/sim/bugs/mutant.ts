@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { transformSync } from "esbuild";
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import type { Bug } from "./bug.js";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import type { Bug } from "./bug.ts";
 
 const sources = ["migrations", "protocol", "runs", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
 

@@ -1,7 +1,7 @@
 /**
  * Bugs in the consensus core. Most of them have occurred in other projects.
  */
-import type { Bug } from "./bug.js";
+import type { Bug } from "./bug.ts";
 
 export const raftBugs: readonly Bug[] = [
   {

@@ -1,7 +1,7 @@
 /**
  * Bugs in the processing of requests: proposals, the leader's intake, waits, timers.
  */
-import type { Bug } from "./bug.js";
+import type { Bug } from "./bug.ts";
 
 export const shellBugs: readonly Bug[] = [
   {

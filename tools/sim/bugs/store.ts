@@ -1,7 +1,7 @@
 /**
  * Bugs between the store and its files. Only runs with real stores can show them.
  */
-import type { Bug } from "./bug.js";
+import type { Bug } from "./bug.ts";
 
 const bugsOnDisk: readonly Omit<Bug, "store">[] = [
   {

@@ -2,12 +2,12 @@
  * Checks membership changes: one voter at a time, one change at a time, and none before the leader has committed an entry
  * of its own term (section 4.1 of Ongaro's dissertation; the last rule is his correction of 2015).
  */
-import { decodeConfiguration, votersOf } from "../../../raft/configuration.js";
-import type { Raft } from "../../../raft/raft.js";
-import type { Configuration, Entry, Index, NodeId } from "../../../raft/types.js";
-import { equal } from "./equal.js";
-import { check } from "./violation.js";
-import type { Watched } from "./watched.js";
+import { decodeConfiguration, votersOf } from "../../../raft/configuration.ts";
+import type { Raft } from "../../../raft/raft.ts";
+import type { Configuration, Entry, Index, NodeId } from "../../../raft/types.ts";
+import { equal } from "./equal.ts";
+import { check } from "./violation.ts";
+import type { Watched } from "./watched.ts";
 
 interface Standing {
   readonly index: Index;

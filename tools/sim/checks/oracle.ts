@@ -5,16 +5,16 @@
  * request must not be in the log, and no request may be in it twice. If a request ended without a clear response, it may be
  * in the log or not. The idea is from openraft's oracle.rs.
  */
-import type { SlctError } from "../../../protocol/errors.js";
-import type { Origin } from "../../../cluster/codec.js";
-import type { Command } from "../../../select/command.js";
-import type { Effect, StateDelivery, Outcome } from "../../../select/outcome.js";
-import type { Committed } from "../../../cluster/node.js";
-import type { Index, NodeId } from "../../../raft/types.js";
-import { equal } from "./equal.js";
-import { canon } from "../model/verdict.js";
-import type { Reference, Replayed } from "./reference.js";
-import { check, Violation } from "./violation.js";
+import type { SlctError } from "../../../protocol/errors.ts";
+import type { Origin } from "../../../cluster/codec.ts";
+import type { Command } from "../../../select/command.ts";
+import type { Effect, StateDelivery, Outcome } from "../../../select/outcome.ts";
+import type { Committed } from "../../../cluster/node.ts";
+import type { Index, NodeId } from "../../../raft/types.ts";
+import { equal } from "./equal.ts";
+import { canon } from "../model/verdict.ts";
+import type { Reference, Replayed } from "./reference.ts";
+import { check, Violation } from "./violation.ts";
 
 /** One command that a client sent through one node. */
 export interface Attempt {

@@ -4,14 +4,14 @@
  *
  * The simulator uses these checks, and so do the tests of the Raft core (test/raft/invariants.ts).
  */
-import { votersOf } from "../../../raft/configuration.js";
-import type { Raft } from "../../../raft/raft.js";
-import type { Entry, HardState, Index, Message, NodeId, Role, Term } from "../../../raft/types.js";
-import { equalBytes } from "./equal.js";
-import { MemberChecks } from "./member-checks.js";
-import { check, Violation } from "./violation.js";
-import { VoteChecks } from "./vote-checks.js";
-import type { Watched, WatchedDisk } from "./watched.js";
+import { votersOf } from "../../../raft/configuration.ts";
+import type { Raft } from "../../../raft/raft.ts";
+import type { Entry, HardState, Index, Message, NodeId, Role, Term } from "../../../raft/types.ts";
+import { equalBytes } from "./equal.ts";
+import { MemberChecks } from "./member-checks.ts";
+import { check, Violation } from "./violation.ts";
+import { VoteChecks } from "./vote-checks.ts";
+import type { Watched, WatchedDisk } from "./watched.ts";
 
 interface Seen {
   role: Role;

@@ -1,18 +1,18 @@
 /**
  * All records of the engine, in one map for each kind, so that the checks need not sort them after each entry.
  */
-import { configurationKey } from "../../../cluster/members/configuration.js";
-import type { Configuration } from "../../../raft/types.js";
-import { keys } from "../../../select/keys.js";
-import { packerOf } from "../../../select/states/packed.js";
-import type { PendingRecord } from "../../../select/leases/pending.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.js";
-import type { Pool, Ticket } from "../../../select/limits/types.js";
-import type { View } from "../../../select/view.js";
-import type { Records } from "../model/checks/invariants.js";
-import { isPackedState, lapsedStarts, partsOf } from "../model/checks/packed.js";
-import type { Writes } from "../cluster/store.js";
+import { configurationKey } from "../../../cluster/members/configuration.ts";
+import type { Configuration } from "../../../raft/types.ts";
+import { keys } from "../../../select/keys.ts";
+import { packerOf } from "../../../select/states/packed.ts";
+import type { PendingRecord } from "../../../select/leases/pending.ts";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.ts";
+import type { Pool, Ticket } from "../../../select/limits/types.ts";
+import type { View } from "../../../select/view.ts";
+import type { Records } from "../model/checks/invariants.ts";
+import { isPackedState, lapsedStarts, partsOf } from "../model/checks/packed.ts";
+import type { Writes } from "../cluster/store.ts";
 
 export class SortedRecords implements View, Records {
   readonly states = new Map<string, State>();

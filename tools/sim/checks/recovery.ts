@@ -2,18 +2,18 @@
  * The second phase of a run: a quorum of the nodes runs without faults, and all others are stopped. The cluster must
  * recover. TigerBeetle calls this "liveness mode".
  */
-import type { NodeId } from "../../../raft/types.js";
-import type { Replica } from "../../../cluster/replica.js";
-import type { SimConfig } from "../config.js";
-import { drawCore } from "../faults/survivors.js";
-import type { Loop } from "../loop.js";
-import type { Network } from "../cluster/network.js";
-import type { SimNode } from "../cluster/node.js";
-import type { Oracle } from "./oracle.js";
-import { Random, streamSeed } from "../../random.js";
-import type { Reference } from "./reference.js";
-import type { Verdict } from "./verdict.js";
-import { Violation } from "./violation.js";
+import type { NodeId } from "../../../raft/types.ts";
+import type { Replica } from "../../../cluster/replica.ts";
+import type { SimConfig } from "../config.ts";
+import { drawCore } from "../faults/survivors.ts";
+import type { Loop } from "../loop.ts";
+import type { Network } from "../cluster/network.ts";
+import type { SimNode } from "../cluster/node.ts";
+import type { Oracle } from "./oracle.ts";
+import { Random, streamSeed } from "../../random.ts";
+import type { Reference } from "./reference.ts";
+import type { Verdict } from "./verdict.ts";
+import { Violation } from "./violation.ts";
 
 export interface RecoveryOptions {
   readonly config: SimConfig;

@@ -4,25 +4,25 @@
  * Every node must write the same records for an entry as this engine, and every client must get the same response.
  * TigerBeetle and Jepsen also check a log with a known order in this way.
  */
-import { applyConfiguration, firstConfiguration, forgetting } from "../../../cluster/members/configuration.js";
-import { votersOf } from "../../../raft/configuration.js";
-import { decodeEntry, type Origin } from "../../../cluster/codec.js";
-import type { Command } from "../../../select/command.js";
-import type { Applied } from "../../../select/outcome.js";
-import { compareKeys } from "../../../select/keys.js";
-import { VersionedMachine } from "../../../migrations/machine.js";
-import type { Configuration, Entry, Index, Term, Address } from "../../../raft/types.js";
-import { equal } from "./equal.js";
-import { compareRecords, findDeadline, modelNames } from "../model/checks/compare.js";
-import { checkInvariants } from "../model/checks/invariants.js";
-import { Ledger } from "../model/checks/ledger.js";
-import { Model } from "../model/model.js";
-import { canon } from "../model/verdict.js";
-import { ModelError } from "../model/model-error.js";
-import type { ModelSelect, ModelState } from "../model/records.js";
-import { SortedRecords } from "./records.js";
-import type { Writes } from "../cluster/store.js";
-import { check, Violation } from "./violation.js";
+import { applyConfiguration, firstConfiguration, forgetting } from "../../../cluster/members/configuration.ts";
+import { votersOf } from "../../../raft/configuration.ts";
+import { decodeEntry, type Origin } from "../../../cluster/codec.ts";
+import type { Command } from "../../../select/command.ts";
+import type { Applied } from "../../../select/outcome.ts";
+import { compareKeys } from "../../../select/keys.ts";
+import { VersionedMachine } from "../../../migrations/machine.ts";
+import type { Configuration, Entry, Index, Term, Address } from "../../../raft/types.ts";
+import { equal } from "./equal.ts";
+import { compareRecords, findDeadline, modelNames } from "../model/checks/compare.ts";
+import { checkInvariants } from "../model/checks/invariants.ts";
+import { Ledger } from "../model/checks/ledger.ts";
+import { Model } from "../model/model.ts";
+import { canon } from "../model/verdict.ts";
+import { ModelError } from "../model/model-error.ts";
+import type { ModelSelect, ModelState } from "../model/records.ts";
+import { SortedRecords } from "./records.ts";
+import type { Writes } from "../cluster/store.ts";
+import { check, Violation } from "./violation.ts";
 
 export interface Replayed {
   readonly index: Index;

@@ -1,7 +1,7 @@
 /**
  * Keeps the first violation of a run. Checks are called from the code of the nodes, which must not see their errors.
  */
-import { Violation } from "./violation.js";
+import { Violation } from "./violation.ts";
 
 export class Verdict {
   #violation: Violation | undefined;

@@ -1,9 +1,9 @@
 /**
  * Checks that a node has one vote per term, and does not vote for a candidate whose log is behind its own.
  */
-import type { Message, NodeId, Term } from "../../../raft/types.js";
-import type { Watched } from "./watched.js";
-import { check, Violation } from "./violation.js";
+import type { Message, NodeId, Term } from "../../../raft/types.ts";
+import type { Watched } from "./watched.ts";
+import { check, Violation } from "./violation.ts";
 
 type RequestVote = Extract<Message, { type: "RequestVote" }>;
 

@@ -1,9 +1,9 @@
 /**
  * The view of a node that the checks of Raft need: the running core and the content of the disk.
  */
-import type { MemoryLog } from "../../../raft/memory-log.js";
-import type { Raft } from "../../../raft/raft.js";
-import type { Configuration, HardState, Index, NodeId } from "../../../raft/types.js";
+import type { MemoryLog } from "../../../raft/memory-log.ts";
+import type { Raft } from "../../../raft/raft.ts";
+import type { Configuration, HardState, Index, NodeId } from "../../../raft/types.ts";
 
 export interface Watched {
   readonly id: NodeId;

@@ -1,7 +1,7 @@
 /**
  * Names and addresses in the simulated cluster.
  */
-import type { NodeId, Address } from "../../../raft/types.js";
+import type { NodeId, Address } from "../../../raft/types.ts";
 
 export const clusterId = "sim";
 /** There is one cluster only. */

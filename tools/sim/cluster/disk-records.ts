@@ -2,11 +2,11 @@
  * The applied records on the disk of a node. They remain when the process ends. sim-records.ts keeps them in memory,
  * real-records.ts in a real directory.
  */
-import type { Opened } from "../../../cluster/assemble.js";
-import type { LogStore } from "../../../cluster/storage.js";
-import type { Configuration, Index } from "../../../raft/types.js";
-import type { WorkHost } from "./real-work.js";
-import type { StoreHost } from "./store.js";
+import type { Opened } from "../../../cluster/assemble.ts";
+import type { LogStore } from "../../../cluster/storage.ts";
+import type { Configuration, Index } from "../../../raft/types.ts";
+import type { WorkHost } from "./real-work.ts";
+import type { StoreHost } from "./store.ts";
 
 /** The process that uses the records. */
 export interface RecordsHost extends StoreHost, WorkHost {

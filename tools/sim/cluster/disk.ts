@@ -4,16 +4,16 @@
  * The log is written in batches. A batch is durable when its write completes. After an earlier crash or a failed write,
  * the disk has either the whole batch or nothing of it.
  */
-import { Instances } from "../../../cluster/disk/instances.js";
-import { StorageError } from "../../../cluster/disk/storage-error.js";
-import { MemoryLog } from "../../../raft/memory-log.js";
-import type { Configuration, Entry, HardState, Index, Term } from "../../../raft/types.js";
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import { drawAt, exponential, streamSeed } from "../../random.js";
-import type { DiskConfig } from "../config.js";
-import type { DiskRecords } from "./disk-records.js";
-import type { Event, Loop } from "../loop.js";
-import type { LogStore } from "../../../cluster/storage.js";
+import { Instances } from "../../../cluster/disk/instances.ts";
+import { StorageError } from "../../../cluster/disk/storage-error.ts";
+import { MemoryLog } from "../../../raft/memory-log.ts";
+import type { Configuration, Entry, HardState, Index, Term } from "../../../raft/types.ts";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import { drawAt, exponential, streamSeed } from "../../random.ts";
+import type { DiskConfig } from "../config.ts";
+import type { DiskRecords } from "./disk-records.ts";
+import type { Event, Loop } from "../loop.ts";
+import type { LogStore } from "../../../cluster/storage.ts";
 
 export interface Batch {
   readonly hardState?: HardState;

@@ -1,9 +1,9 @@
 /**
  * One connection of the simulated network: one lane from one node to another.
  */
-import type { ConnectionRule } from "../../../cluster/peers/connection-rule.js";
-import type { NodeId } from "../../../raft/types.js";
-import type { Frame, PeersHandler } from "../../../cluster/links.js";
+import type { ConnectionRule } from "../../../cluster/peers/connection-rule.ts";
+import type { NodeId } from "../../../raft/types.ts";
+import type { Frame, PeersHandler } from "../../../cluster/links.ts";
 
 /** The view of a node that the network needs. */
 export interface Host {

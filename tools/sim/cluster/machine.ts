@@ -1,11 +1,11 @@
 /**
  * The engine of a node. It reports each entry before it applies it.
  */
-import type { Entry } from "../../../select/command.js";
-import { VersionedMachine } from "../../../migrations/machine.js";
-import type { Applied } from "../../../select/outcome.js";
-import type { Steps } from "../../../select/txn.js";
-import type { View } from "../../../select/view.js";
+import type { Entry } from "../../../select/command.ts";
+import { VersionedMachine } from "../../../migrations/machine.ts";
+import type { Applied } from "../../../select/outcome.ts";
+import type { Steps } from "../../../select/txn.ts";
+import type { View } from "../../../select/view.ts";
 
 export class WatchedMachine extends VersionedMachine {
   readonly #onApplying: () => void;

@@ -4,16 +4,16 @@
  * A connection delivers frames in order. When it breaks, it loses the frames in flight, and its sender is told when it is
  * open again. Raft must tolerate more than that, so Raft messages can also be lost, repeated and reordered.
  */
-import { addressOf, clusterId, noMark } from "./address.js";
-import type { Message, NodeId } from "../../../raft/types.js";
-import type { NetworkConfig } from "../config.js";
-import { copyOf, laneOf, newLink, type Host, type Lane, type Link } from "./link.js";
-import type { Loop } from "../loop.js";
-import { drawAt, exponential, mix, streamSeed } from "../../random.js";
-import type { Schedule } from "../faults/schedule.js";
-import { newestVersion } from "../../../protocol/frozen/versions.js";
-import { pull } from "./stream.js";
-import type { Frame } from "../../../cluster/links.js";
+import { addressOf, clusterId, noMark } from "./address.ts";
+import type { Message, NodeId } from "../../../raft/types.ts";
+import type { NetworkConfig } from "../config.ts";
+import { copyOf, laneOf, newLink, type Host, type Lane, type Link } from "./link.ts";
+import type { Loop } from "../loop.ts";
+import { drawAt, exponential, mix, streamSeed } from "../../random.ts";
+import type { Schedule } from "../faults/schedule.ts";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
+import { pull } from "./stream.ts";
+import type { Frame } from "../../../cluster/links.ts";
 
 const dialMs = { least: 2, mean: 100 };
 

@@ -1,10 +1,10 @@
 /**
  * The links of one process: the simulated counterpart of cluster/peers/mesh.ts.
  */
-import type { OpenLinks } from "../../../cluster/assemble.js";
-import type { Host } from "./link.js";
-import type { Network } from "./network.js";
-import type { Verdict } from "../checks/verdict.js";
+import type { OpenLinks } from "../../../cluster/assemble.ts";
+import type { Host } from "./link.ts";
+import type { Network } from "./network.ts";
+import type { Verdict } from "../checks/verdict.ts";
 
 /** @param isGone whether the process has ended. Then all calls are ignored */
 export function peersOf(

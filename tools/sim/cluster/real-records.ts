@@ -9,19 +9,19 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Logger } from "pino";
-import { readIfThere } from "../../../cluster/disk/directory.js";
-import { armFailpoints, type Site } from "../../../cluster/failpoint.js";
-import { spaceOf } from "../../../cluster/health/disk-space.js";
-import { LevelIncoming } from "../../../cluster/snapshots/incoming.js";
-import { intendInstall, storeName } from "../../../cluster/snapshots/install.js";
-import { openStore } from "../../../cluster/snapshots/open-store.js";
-import type { LogStore } from "../../../cluster/storage.js";
-import type { LevelStore } from "../../../cluster/store/level-store.js";
-import type { Configuration, Index, NodeId } from "../../../raft/types.js";
-import { copyAsCrashed } from "../crash-copy.js";
-import type { DiskRecords, OpenRecords, RecordsHost } from "./disk-records.js";
-import { incomingOf, RealStore } from "./real-store.js";
-import { workOf } from "./real-work.js";
+import { readIfThere } from "../../../cluster/disk/directory.ts";
+import { armFailpoints, type Site } from "../../../cluster/failpoint.ts";
+import { spaceOf } from "../../../cluster/health/disk-space.ts";
+import { LevelIncoming } from "../../../cluster/snapshots/incoming.ts";
+import { intendInstall, storeName } from "../../../cluster/snapshots/install.ts";
+import { openStore } from "../../../cluster/snapshots/open-store.ts";
+import type { LogStore } from "../../../cluster/storage.ts";
+import type { LevelStore } from "../../../cluster/store/level-store.ts";
+import type { Configuration, Index, NodeId } from "../../../raft/types.ts";
+import { copyAsCrashed } from "../crash-copy.ts";
+import type { DiskRecords, OpenRecords, RecordsHost } from "./disk-records.ts";
+import { incomingOf, RealStore } from "./real-store.ts";
+import { workOf } from "./real-work.ts";
 
 const sizes = {
   /** The limit is large, so that only real-store.ts decides when the store flushes. */

@@ -2,13 +2,13 @@
  * The production store in a simulated process. It reports each entry, and decides when to flush, so that flushes do not
  * depend on real time.
  */
-import { readConfiguration } from "../../../cluster/members/configuration.js";
-import type { Incoming } from "../../../cluster/snapshots/incoming.js";
-import type { ReadView, Store } from "../../../cluster/storage.js";
-import type { LevelStore } from "../../../cluster/store/level-store.js";
-import type { Configuration, Index, Term } from "../../../raft/types.js";
-import type { Work } from "./real-work.js";
-import type { StoreHost } from "./store.js";
+import { readConfiguration } from "../../../cluster/members/configuration.ts";
+import type { Incoming } from "../../../cluster/snapshots/incoming.ts";
+import type { ReadView, Store } from "../../../cluster/storage.ts";
+import type { LevelStore } from "../../../cluster/store/level-store.ts";
+import type { Configuration, Index, Term } from "../../../raft/types.ts";
+import type { Work } from "./real-work.ts";
+import type { StoreHost } from "./store.ts";
 
 /** The last entry whose changes were flushed to the disk, and the members at that entry. */
 export interface Flushed {

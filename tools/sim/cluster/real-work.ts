@@ -4,7 +4,7 @@
  * Simulated time stands still during the work, and the result arrives at a simulated time that was drawn before. So a run
  * does not depend on the speed of the disk.
  */
-import type { Loop } from "../loop.js";
+import type { Loop } from "../loop.ts";
 
 export interface WorkHost {
   readonly loop: Pick<Loop, "after" | "soon" | "hold">;

@@ -1,16 +1,16 @@
 /**
  * The objects that all nodes of a run share.
  */
-import type { NodeId } from "../../../raft/types.js";
-import type { Buggify } from "../faults/buggify.js";
-import type { SimConfig } from "../config.js";
-import type { Loop } from "../loop.js";
-import type { DiskRecords } from "./disk-records.js";
-import type { Network } from "./network.js";
-import type { RaftChecks } from "../checks/raft-checks.js";
-import type { Reference } from "../checks/reference.js";
-import type { Trace } from "../trace.js";
-import type { Verdict } from "../checks/verdict.js";
+import type { NodeId } from "../../../raft/types.ts";
+import type { Buggify } from "../faults/buggify.ts";
+import type { SimConfig } from "../config.ts";
+import type { Loop } from "../loop.ts";
+import type { DiskRecords } from "./disk-records.ts";
+import type { Network } from "./network.ts";
+import type { RaftChecks } from "../checks/raft-checks.ts";
+import type { Reference } from "../checks/reference.ts";
+import type { Trace } from "../trace.ts";
+import type { Verdict } from "../checks/verdict.ts";
 
 export interface RunContext {
   readonly config: SimConfig;

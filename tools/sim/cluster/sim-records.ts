@@ -1,15 +1,15 @@
 /**
  * Applied records on a simulated disk, in memory.
  */
-import { readConfiguration } from "../../../cluster/members/configuration.js";
-import { decodeRecord } from "../../../cluster/store/record.js";
-import type { LogStore } from "../../../cluster/storage.js";
-import type { Configuration } from "../../../raft/types.js";
-import { invariant } from "../../../protocol/frozen/invariant.js";
-import type { DiskRecords, OpenRecords, RecordsHost } from "./disk-records.js";
-import { SimIncoming } from "./snapshots.js";
-import { SimStore } from "./store.js";
-import { StoredRecords } from "./stored-records.js";
+import { readConfiguration } from "../../../cluster/members/configuration.ts";
+import { decodeRecord } from "../../../cluster/store/record.ts";
+import type { LogStore } from "../../../cluster/storage.ts";
+import type { Configuration } from "../../../raft/types.ts";
+import { invariant } from "../../../protocol/frozen/invariant.ts";
+import type { DiskRecords, OpenRecords, RecordsHost } from "./disk-records.ts";
+import { SimIncoming } from "./snapshots.ts";
+import { SimStore } from "./store.ts";
+import { StoredRecords } from "./stored-records.ts";
 
 export class SimRecords implements DiskRecords {
   readonly #disk = new StoredRecords();

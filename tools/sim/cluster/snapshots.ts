@@ -2,13 +2,13 @@
  * Snapshots on a simulated disk: a view of the records at one index, and an arriving snapshot that later replaces the
  * records. The format and the transfer are production code.
  */
-import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "../../../cluster/snapshots/archive-format.js";
-import type { Incoming } from "../../../cluster/snapshots/incoming.js";
-import { checkRecord, encodeRecord, StateHash, type StoredPair } from "../../../cluster/store/record.js";
-import type { Index, Term } from "../../../raft/types.js";
-import { compareKeys } from "../../../select/keys.js";
-import type { Arrived, StoredRecords } from "./stored-records.js";
-import type { ReadView } from "../../../cluster/storage.js";
+import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "../../../cluster/snapshots/archive-format.ts";
+import type { Incoming } from "../../../cluster/snapshots/incoming.ts";
+import { checkRecord, encodeRecord, StateHash, type StoredPair } from "../../../cluster/store/record.ts";
+import type { Index, Term } from "../../../raft/types.ts";
+import { compareKeys } from "../../../select/keys.ts";
+import type { Arrived, StoredRecords } from "./stored-records.ts";
+import type { ReadView } from "../../../cluster/storage.ts";
 
 /** Records per read of a view. */
 const pageRecords = 64;

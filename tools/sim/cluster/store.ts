@@ -1,12 +1,12 @@
 /**
  * The applied records of one process. They are in memory, and are flushed to the simulated disk in atomic batches.
  */
-import type { Index, Term } from "../../../raft/types.js";
-import { compareKeys } from "../../../select/keys.js";
-import type { Event, Loop } from "../loop.js";
-import type { StoredRecords } from "./stored-records.js";
-import { SimView } from "./snapshots.js";
-import type { ReadView, Store } from "../../../cluster/storage.js";
+import type { Index, Term } from "../../../raft/types.ts";
+import { compareKeys } from "../../../select/keys.ts";
+import type { Event, Loop } from "../loop.ts";
+import type { StoredRecords } from "./stored-records.ts";
+import { SimView } from "./snapshots.ts";
+import type { ReadView, Store } from "../../../cluster/storage.ts";
 
 /** The writes of one entry in their order; undefined: deleted. */
 export type Writes = readonly (readonly [key: string, value: unknown])[];

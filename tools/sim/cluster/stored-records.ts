@@ -1,7 +1,7 @@
 /**
  * The durable data of a simulated store, and of an arriving snapshot that will replace them. Every write is atomic.
  */
-import type { Index, Term } from "../../../raft/types.js";
+import type { Index, Term } from "../../../raft/types.ts";
 
 /** The part of a snapshot that has arrived. It remains when the process ends. */
 export interface Arrived {

@@ -2,9 +2,9 @@
  * A stream that one node pulls from another, over a separate connection. The simulation requests each piece separately. A
  * piece is lost if one of the processes ends or the network is cut.
  */
-import { PullError } from "../../../cluster/peers/pull.js";
-import type { Host } from "./link.js";
-import type { Event, Loop } from "../loop.js";
+import { PullError } from "../../../cluster/peers/pull.ts";
+import type { Host } from "./link.ts";
+import type { Event, Loop } from "../loop.ts";
 
 export interface StreamNetwork {
   readonly loop: Loop;

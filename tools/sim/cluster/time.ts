@@ -1,9 +1,9 @@
 /**
  * Clocks and timers of a process. They use the node's own clocks, and timers wait while the process is paused.
  */
-import type { Time } from "../../../cluster/environment.js";
-import type { NodeClock } from "./clock.js";
-import type { Event, Loop } from "../loop.js";
+import type { Time } from "../../../cluster/environment.ts";
+import type { NodeClock } from "./clock.ts";
+import type { Event, Loop } from "../loop.ts";
 
 export function timeOf(process: {
   readonly loop: Loop;

@@ -2,8 +2,8 @@
  * Makes rare but allowed events frequent. Each site in the code is enabled for a whole run or not at all, and an enabled
  * site fires at random. Source: FoundationDB's flow/Buggify.h.
  */
-import { drawAt, mix, streamSeed } from "../../random.js";
-import type { Schedule } from "./schedule.js";
+import { drawAt, mix, streamSeed } from "../../random.ts";
+import type { Schedule } from "./schedule.ts";
 
 const armedShare = 0.25;
 

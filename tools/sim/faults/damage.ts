@@ -1,9 +1,9 @@
 /**
  * Damage to disks, only while a quorum of disks remains undamaged. Without such a quorum no system could recover.
  */
-import type { SimConfig } from "../config.js";
-import type { Disk } from "../cluster/disk.js";
-import type { SimNode } from "../cluster/node.js";
+import type { SimConfig } from "../config.ts";
+import type { Disk } from "../cluster/disk.ts";
+import type { SimNode } from "../cluster/node.ts";
 
 /**
  * Damages a record of the log.

@@ -1,17 +1,17 @@
 /**
  * Causes the faults of a run, either random ones or those of a schedule.
  */
-import type { NodeId } from "../../../raft/types.js";
-import { addressOf } from "../cluster/address.js";
-import type { Rate, SimConfig } from "../config.js";
-import { rot, spoil, wipe } from "./damage.js";
-import type { Loop } from "../loop.js";
-import type { Network } from "../cluster/network.js";
-import type { SimNode } from "../cluster/node.js";
-import type { Operator } from "./operator.js";
-import { Random, streamSeed } from "../../random.js";
-import type { Schedule, TimedFault } from "./schedule.js";
-import type { Trace } from "../trace.js";
+import type { NodeId } from "../../../raft/types.ts";
+import { addressOf } from "../cluster/address.ts";
+import type { Rate, SimConfig } from "../config.ts";
+import { rot, spoil, wipe } from "./damage.ts";
+import type { Loop } from "../loop.ts";
+import type { Network } from "../cluster/network.ts";
+import type { SimNode } from "../cluster/node.ts";
+import type { Operator } from "./operator.ts";
+import { Random, streamSeed } from "../../random.ts";
+import type { Schedule, TimedFault } from "./schedule.ts";
+import type { Trace } from "../trace.ts";
 
 export interface NemesisOptions {
   readonly config: SimConfig;

@@ -2,12 +2,12 @@
  * An operator who changes the members with a script. The script repeats each request at random nodes until it succeeds
  * or fails permanently.
  */
-import { SlctError } from "../../../protocol/errors.js";
-import type { Loop } from "../loop.js";
-import type { SimNode } from "../cluster/node.js";
-import { drawAt } from "../../random.js";
-import type { Verdict } from "../checks/verdict.js";
-import type { MembershipRequest } from "../../../cluster/links.js";
+import { SlctError } from "../../../protocol/errors.ts";
+import type { Loop } from "../loop.ts";
+import type { SimNode } from "../cluster/node.ts";
+import { drawAt } from "../../random.ts";
+import type { Verdict } from "../checks/verdict.ts";
+import type { MembershipRequest } from "../../../cluster/links.ts";
 
 export interface OperatorOptions {
   readonly loop: Loop;

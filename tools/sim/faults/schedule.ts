@@ -4,7 +4,7 @@
  * A run without a schedule draws random faults and records each one. A run with a schedule repeats exactly those. Each
  * fault is independent of the others (a crash includes the time until the restart), so any subset is possible.
  */
-import type { NodeId } from "../../../raft/types.js";
+import type { NodeId } from "../../../raft/types.ts";
 
 export type Fault =
   | {

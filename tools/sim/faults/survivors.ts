@@ -2,11 +2,11 @@
  * Chooses the nodes that run after the faults: enough for a quorum of each configuration that may become the committed
  * one, and in half of the runs no more than that.
  */
-import { decodeConfiguration, votersOf } from "../../../raft/configuration.js";
-import type { Configuration, NodeId } from "../../../raft/types.js";
-import type { SimNode } from "../cluster/node.js";
-import type { Random } from "../../random.js";
-import type { Reference } from "../checks/reference.js";
+import { decodeConfiguration, votersOf } from "../../../raft/configuration.ts";
+import type { Configuration, NodeId } from "../../../raft/types.ts";
+import type { SimNode } from "../cluster/node.ts";
+import type { Random } from "../../random.ts";
+import type { Reference } from "../checks/reference.ts";
 
 export interface Survivors {
   readonly nodes: readonly SimNode[];

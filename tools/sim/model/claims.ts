@@ -1,13 +1,13 @@
 /**
  * What nodes do for callbacks in the naive model: they claim pending states, and tell others why they wait.
  */
-import type { CommandOf } from "../../../select/command.js";
-import { isPending, lease } from "./grants.js";
-import { fail } from "./leases.js";
-import { accept, canon, type Verdict } from "./verdict.js";
-import { demand } from "./model-error.js";
-import type { ModelState } from "./records.js";
-import type { World } from "./world.js";
+import type { CommandOf } from "../../../select/command.ts";
+import { isPending, lease } from "./grants.ts";
+import { fail } from "./leases.ts";
+import { accept, canon, type Verdict } from "./verdict.ts";
+import { demand } from "./model-error.ts";
+import type { ModelState } from "./records.ts";
+import type { World } from "./world.ts";
 
 /** @param token the token of the engine's lease */
 export function runClaim(world: World, command: CommandOf<"claim">, token: (id: string) => string): Verdict {

@@ -1,9 +1,9 @@
 /**
  * The end of a state and of its pause in the naive model: `AtEnd` and `ResumeOn`.
  */
-import type { Closing } from "../../../select/types.js";
-import type { ModelState } from "./records.js";
-import { textOf, type World } from "./world.js";
+import type { Closing } from "../../../select/types.ts";
+import type { ModelState } from "./records.ts";
+import { textOf, type World } from "./world.ts";
 
 /** A state is over if it has no select and no lease, or is deleted. It may still be paused. */
 export function isOver(world: World, state: ModelState): boolean {

@@ -5,11 +5,11 @@
  * entry the engine may choose. So the model does not predict the deliveries, but checks that no state and no demand was
  * passed over.
  */
-import type { StateDelivery } from "../../../select/outcome.js";
-import { demand } from "./model-error.js";
-import { placesOf } from "./places.js";
-import type { ModelDemand, ModelState } from "./records.js";
-import type { World } from "./world.js";
+import type { StateDelivery } from "../../../select/outcome.ts";
+import { demand } from "./model-error.ts";
+import { placesOf } from "./places.ts";
+import type { ModelDemand, ModelState } from "./records.ts";
+import type { World } from "./world.ts";
 
 /** The states that one demand got in this entry. */
 export interface GrantSeen {

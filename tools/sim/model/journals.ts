@@ -1,14 +1,14 @@
 /**
  * Journals of states in the naive model: a plain list for each state.
  */
-import { keys } from "../../../select/keys.js";
-import { removedMax } from "../../../select/channels/chan.js";
-import type { JournalChange } from "../../../select/command.js";
-import type { Deadline } from "../../../select/timers/timer.js";
-import type { Owner, Raw, State } from "../../../select/types.js";
-import type { Random } from "../../random.js";
-import type { ModelState } from "./records.js";
-import { textOf } from "./world.js";
+import { keys } from "../../../select/keys.ts";
+import { removedMax } from "../../../select/channels/chan.ts";
+import type { JournalChange } from "../../../select/command.ts";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import type { Owner, Raw, State } from "../../../select/types.ts";
+import type { Random } from "../../random.ts";
+import type { ModelState } from "./records.ts";
+import { textOf } from "./world.ts";
 
 interface Records {
   readonly states: ReadonlyMap<string, State>;

@@ -2,15 +2,15 @@
  * The commands of the naive model for one state, other than PUT and PATCH: leases, pause, removal, and deadlines that
  * are due.
  */
-import type { Command } from "../../../select/command.js";
-import { resume } from "./ends.js";
-import { revokeDelivered } from "./places.js";
-import { lease } from "./grants.js";
-import { nextCheckMs } from "./retention.js";
-import { objectToLock, type Objections } from "./rules.js";
-import { demand } from "./model-error.js";
-import type { ModelDeadline, ModelState } from "./records.js";
-import { textOf, type World } from "./world.js";
+import type { Command } from "../../../select/command.ts";
+import { resume } from "./ends.ts";
+import { revokeDelivered } from "./places.ts";
+import { lease } from "./grants.ts";
+import { nextCheckMs } from "./retention.ts";
+import { objectToLock, type Objections } from "./rules.ts";
+import { demand } from "./model-error.ts";
+import type { ModelDeadline, ModelState } from "./records.ts";
+import { textOf, type World } from "./world.ts";
 
 export type StateCommand = Extract<
   Command,

@@ -6,21 +6,21 @@
  * in world.ts, refusals in rules.ts, PUT and PATCH in puts.ts, leases in leases.ts and grants.ts, limits in places.ts
  * and takes.ts.
  */
-import type { Command, Entry } from "../../../select/command.js";
-import type { EngineResponse, Applied } from "../../../select/outcome.js";
-import type { Ref } from "../../../select/types.js";
-import { runClaim, runHold } from "./claims.js";
-import { closeAtEnds, isOver, resumeDue } from "./ends.js";
-import type { Records } from "./checks/invariants.js";
-import { settleTakes } from "./takes.js";
-import { grant, isPending, oldestPending, type GrantSeen } from "./grants.js";
-import { expire, objectToVerb, runVerb, type StateCommand } from "./leases.js";
-import { holdersBefore, runChan, runSelect, withdraw } from "./plain.js";
-import { renew, runPut } from "./puts.js";
-import { accept, canon, memoOf, memoryKey, putOf, refuse, sameHolders, sameResult, type Verdict } from "./verdict.js";
-import { demand } from "./model-error.js";
-import type { ModelDeadline, ModelDemand, ModelSelect, ModelState } from "./records.js";
-import { World } from "./world.js";
+import type { Command, Entry } from "../../../select/command.ts";
+import type { EngineResponse, Applied } from "../../../select/outcome.ts";
+import type { Ref } from "../../../select/types.ts";
+import { runClaim, runHold } from "./claims.ts";
+import { closeAtEnds, isOver, resumeDue } from "./ends.ts";
+import type { Records } from "./checks/invariants.ts";
+import { settleTakes } from "./takes.ts";
+import { grant, isPending, oldestPending, type GrantSeen } from "./grants.ts";
+import { expire, objectToVerb, runVerb, type StateCommand } from "./leases.ts";
+import { holdersBefore, runChan, runSelect, withdraw } from "./plain.ts";
+import { renew, runPut } from "./puts.ts";
+import { accept, canon, memoOf, memoryKey, putOf, refuse, sameHolders, sameResult, type Verdict } from "./verdict.ts";
+import { demand } from "./model-error.ts";
+import type { ModelDeadline, ModelDemand, ModelSelect, ModelState } from "./records.ts";
+import { World } from "./world.ts";
 
 /** What the engine did with the entry. The model takes free choices and tokens from it. */
 export interface Seen {

@@ -1,11 +1,11 @@
 /**
  * Places in the naive model: one list for the whole cluster, which it adds up for each question.
  */
-import type { Extras } from "../../../select/command.js";
-import type { Bound, Need } from "../../../select/types.js";
-import { isOver } from "./ends.js";
-import type { ModelPlace, ModelState } from "./records.js";
-import type { World } from "./world.js";
+import type { Extras } from "../../../select/command.ts";
+import type { Bound, Need } from "../../../select/types.ts";
+import { isOver } from "./ends.ts";
+import type { ModelPlace, ModelState } from "./records.ts";
+import type { World } from "./world.ts";
 
 export function isSamePool(one: Need, other: Need): boolean {
   return one.limit === other.limit && one.key === other.key;

@@ -1,15 +1,15 @@
 /**
  * Channels by name and plain requests in the naive model.
  */
-import type { Command } from "../../../select/command.js";
-import type { Ref } from "../../../select/types.js";
-import { remove } from "./leases.js";
-import { make, registerAll } from "./puts.js";
-import { objectToMake } from "./rules.js";
-import { accept, memoryKey, refuse, sameRef, sameResult, type Verdict } from "./verdict.js";
-import { demand } from "./model-error.js";
-import type { ModelState } from "./records.js";
-import { textOf, type World } from "./world.js";
+import type { Command } from "../../../select/command.ts";
+import type { Ref } from "../../../select/types.ts";
+import { remove } from "./leases.ts";
+import { make, registerAll } from "./puts.ts";
+import { objectToMake } from "./rules.ts";
+import { accept, memoryKey, refuse, sameRef, sameResult, type Verdict } from "./verdict.ts";
+import { demand } from "./model-error.ts";
+import type { ModelState } from "./records.ts";
+import { textOf, type World } from "./world.ts";
 
 type Of<K extends Command["kind"]> = Extract<Command, { readonly kind: K }>;
 

@@ -1,22 +1,22 @@
 /**
  * PUT and PATCH in the naive model, in the order Cancel, Reopen, Make, Close, Own, own selects, Spawn, Disown, Send.
  */
-import type { ErrorCode } from "../../../protocol/errors.js";
-import { cancelledLabel, owedLabel } from "../../../protocol/frozen/names.js";
-import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec, Traits } from "../../../select/command.js";
-import type { EngineResponse } from "../../../select/outcome.js";
-import type { SelectSpec } from "../../../select/types.js";
-import { changeJournal } from "./journals.js";
-import { forgetFailures, hasEnded, resume } from "./ends.js";
-import { endLease } from "./leases.js";
-import { placesOf, releaseNamed } from "./places.js";
-import { freeForRun, goneValue, refer } from "./references.js";
-import { objectTo, settle, storedChoice, type Objections } from "./rules.js";
-import { deliver, explainsRefusal, inheritanceOf, meetsConditions, reopen } from "./starts.js";
-import { accept, canon, putOf, type Verdict } from "./verdict.js";
-import { demand } from "./model-error.js";
-import type { ModelState } from "./records.js";
-import { textOf, type World } from "./world.js";
+import type { ErrorCode } from "../../../protocol/errors.ts";
+import { cancelledLabel, owedLabel } from "../../../protocol/frozen/names.ts";
+import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec, Traits } from "../../../select/command.ts";
+import type { EngineResponse } from "../../../select/outcome.ts";
+import type { SelectSpec } from "../../../select/types.ts";
+import { changeJournal } from "./journals.ts";
+import { forgetFailures, hasEnded, resume } from "./ends.ts";
+import { endLease } from "./leases.ts";
+import { placesOf, releaseNamed } from "./places.ts";
+import { freeForRun, goneValue, refer } from "./references.ts";
+import { objectTo, settle, storedChoice, type Objections } from "./rules.ts";
+import { deliver, explainsRefusal, inheritanceOf, meetsConditions, reopen } from "./starts.ts";
+import { accept, canon, putOf, type Verdict } from "./verdict.ts";
+import { demand } from "./model-error.ts";
+import type { ModelState } from "./records.ts";
+import { textOf, type World } from "./world.ts";
 
 function create(world: World, spec: SpawnSpec | PutCommand): ModelState {
   const state: ModelState = {

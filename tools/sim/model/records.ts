@@ -1,8 +1,8 @@
 /**
  * The records of the naive model: what it keeps of states, selects, channels and deadlines.
  */
-import type { Deadline } from "../../../select/timers/timer.js";
-import type { Case, Choice, Closing, Limit, Need, Ref, Take } from "../../../select/types.js";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import type { Case, Choice, Closing, Limit, Need, Ref, Take } from "../../../select/types.ts";
 
 export type Value = string | undefined;
 

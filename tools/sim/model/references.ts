@@ -1,10 +1,10 @@
 /**
  * References to one run in the naive model: which owners of a result channel have spawned an earlier run, and `OfRun`.
  */
-import { resultChannel, resultOwner } from "../../../protocol/frozen/names.js";
-import type { CaseSpec } from "../../../select/types.js";
-import type { ModelState, Value } from "./records.js";
-import type { World } from "./world.js";
+import { resultChannel, resultOwner } from "../../../protocol/frozen/names.ts";
+import type { CaseSpec } from "../../../select/types.ts";
+import type { ModelState, Value } from "./records.ts";
+import type { World } from "./world.ts";
 
 /** The parent has spawned the run, or has found it. */
 export function refer(world: World, parent: ModelState, id: string): void {

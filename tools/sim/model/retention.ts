@@ -1,10 +1,10 @@
 /**
  * The end of the retention time in the naive model. A failed or cancelled state stays as long as a caller can retry it.
  */
-import { resultChannel } from "../../../protocol/frozen/names.js";
-import { hasEnded } from "./ends.js";
-import type { ModelState } from "./records.js";
-import type { World } from "./world.js";
+import { resultChannel } from "../../../protocol/frozen/names.ts";
+import { hasEnded } from "./ends.ts";
+import type { ModelState } from "./records.ts";
+import type { World } from "./world.ts";
 
 /** When the state is looked at again. Undefined if its time is over and no caller needs it, so that it is removed now. */
 export function nextCheckMs(world: World, state: ModelState): number | undefined {

@@ -2,13 +2,13 @@
  * Refusals in the naive model. If there are several reasons to refuse a request and their order is not documented, each
  * of them is correct. So the result is a set.
  */
-import type { ErrorCode } from "../../../protocol/errors.js";
-import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../select/command.js";
-import type { Case, CaseSpec, SelectSpec } from "../../../select/types.js";
-import { keepsTooMany } from "./journals.js";
-import type { ModelSelect, ModelState } from "./records.js";
-import { canon } from "./verdict.js";
-import { textOf, type World } from "./world.js";
+import type { ErrorCode } from "../../../protocol/errors.ts";
+import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../select/command.ts";
+import type { Case, CaseSpec, SelectSpec } from "../../../select/types.ts";
+import { keepsTooMany } from "./journals.ts";
+import type { ModelSelect, ModelState } from "./records.ts";
+import { canon } from "./verdict.ts";
+import { textOf, type World } from "./world.ts";
 
 /** The codes of all reasons to refuse a request. Empty: it must be accepted. */
 export type Objections = Set<ErrorCode>;

@@ -1,12 +1,12 @@
 /**
  * `If`, `IfEnded`, `Inherit`, `Reopen` and `Send` in the naive model.
  */
-import type { ErrorCode } from "../../../protocol/errors.js";
-import type { PatchCommand, PutCommand, SendSpec } from "../../../select/command.js";
-import { hasEnded } from "./ends.js";
-import { demand } from "./model-error.js";
-import type { ModelSelect, ModelState } from "./records.js";
-import type { World } from "./world.js";
+import type { ErrorCode } from "../../../protocol/errors.ts";
+import type { PatchCommand, PutCommand, SendSpec } from "../../../select/command.ts";
+import { hasEnded } from "./ends.ts";
+import { demand } from "./model-error.ts";
+import type { ModelSelect, ModelState } from "./records.ts";
+import type { World } from "./world.ts";
 
 /** `If-Match` and `If`. */
 export function meetsConditions(

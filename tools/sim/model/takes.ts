@@ -2,16 +2,16 @@
  * Takes in the naive model. It has no queues and no claims, so it does not predict which take passes. It takes over the results
  * of the engine in their order, and checks that each is allowed, and that no take waits without a reason.
  */
-import { dueOf, keys } from "../../../select/keys.js";
-import { poolId } from "../../../select/limits/types.js";
-import type { Effect } from "../../../select/outcome.js";
-import type { Need, Select } from "../../../select/types.js";
-import { closeFor } from "./ends.js";
-import type { Records } from "./checks/invariants.js";
-import { demand } from "./model-error.js";
-import { boundOf, hasRoom, isSamePool, isStopped, placesOf, releaseLost } from "./places.js";
-import type { ModelState, Taking } from "./records.js";
-import { textOf, type World } from "./world.js";
+import { dueOf, keys } from "../../../select/keys.ts";
+import { poolId } from "../../../select/limits/types.ts";
+import type { Effect } from "../../../select/outcome.ts";
+import type { Need, Select } from "../../../select/types.ts";
+import { closeFor } from "./ends.ts";
+import type { Records } from "./checks/invariants.ts";
+import { demand } from "./model-error.ts";
+import { boundOf, hasRoom, isSamePool, isStopped, placesOf, releaseLost } from "./places.ts";
+import type { ModelState, Taking } from "./records.ts";
+import { textOf, type World } from "./world.ts";
 
 const nameOf = ({ state, select }: Taking) => `the take ${state.id}/${select.id}`;
 const ageOf = ({ life = 0 }: ModelState) => life;

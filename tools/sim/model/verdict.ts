@@ -1,14 +1,14 @@
 /**
  * What the naive model expects of a command, and how responses are compared.
  */
-import { keys } from "../../../select/keys.js";
-import type { ErrorCode } from "../../../protocol/errors.js";
-import type { Command } from "../../../select/command.js";
-import type { EngineResponse } from "../../../select/outcome.js";
-import type { PutResponse, Ref, Result } from "../../../select/types.js";
-import { demand } from "./model-error.js";
-import type { ModelResult } from "./records.js";
-import { textOf } from "./world.js";
+import { keys } from "../../../select/keys.ts";
+import type { ErrorCode } from "../../../protocol/errors.ts";
+import type { Command } from "../../../select/command.ts";
+import type { EngineResponse } from "../../../select/outcome.ts";
+import type { PutResponse, Ref, Result } from "../../../select/types.ts";
+import { demand } from "./model-error.ts";
+import type { ModelResult } from "./records.ts";
+import { textOf } from "./world.ts";
 
 /** The command must be refused with one of these codes, or accepted with a response that passes `expect`. */
 export type Verdict =

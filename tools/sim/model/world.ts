@@ -4,9 +4,9 @@
  * It follows Go's rules and knows nothing of the engine. Where Go chooses at random, {@link World.choose} returns the
  * engine's choice, after checking that Go allows it.
  */
-import type { Deadline } from "../../../select/timers/timer.js";
-import type { Case, Settings } from "../../../select/types.js";
-import { demand } from "./model-error.js";
+import type { Deadline } from "../../../select/timers/timer.ts";
+import type { Case, Settings } from "../../../select/types.ts";
+import { demand } from "./model-error.ts";
 import type {
   ModelChan,
   ModelDeadline,
@@ -19,7 +19,7 @@ import type {
   Passing,
   Taking,
   Value,
-} from "./records.js";
+} from "./records.ts";
 
 /** The case of a select that won in this entry, as the engine chose. */
 export type Oracle = (state: ModelState, select: ModelSelect) => number | undefined;

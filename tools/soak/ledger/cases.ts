@@ -2,9 +2,9 @@
  * The cases of the ledger in a form for real time. No timer of their programs fires, so a run that waits stays as it is until
  * somebody acts. A dry run and its repair then meet the same runs, as they do in virtual time.
  */
-import type { Block, Case, Definition, Effect, Statement } from "../../ledger/case.js";
-import { drawCase } from "../../ledger/draw/draw.js";
-import { familyOf } from "../../ledger/program/paths.js";
+import type { Block, Case, Definition, Effect, Statement } from "../../ledger/case.ts";
+import { drawCase } from "../../ledger/draw/draw.ts";
+import { familyOf } from "../../ledger/program/paths.ts";
 
 const keyPrefix = "case-";
 const signal = { kind: "signal", time: "1 day" } as const;

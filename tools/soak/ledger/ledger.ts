@@ -2,16 +2,16 @@
  * Plays cases of the ledger with its operator and its bank, and lets its rules judge their histories.
  * docs/internals/chaos.md says which rules apply in real time.
  */
-import { verbs, type Action, type Repair } from "../../ledger/case.js";
-import { approve, tell } from "../../ledger/customers.js";
-import type { History, Run, WorkerInfo } from "../../ledger/history.js";
-import { judge } from "../../ledger/judge.js";
-import { recover, repair } from "../../ledger/operator.js";
-import { needsRecovery } from "../../ledger/play.js";
-import { accountOf } from "../../ledger/report.js";
-import { caseOf, keyOf, seedOf } from "./cases.js";
-import type { Call, Message, Reply } from "./link.js";
-import { LiveVenue, type Surroundings } from "./venue.js";
+import { verbs, type Action, type Repair } from "../../ledger/case.ts";
+import { approve, tell } from "../../ledger/customers.ts";
+import type { History, Run, WorkerInfo } from "../../ledger/history.ts";
+import { judge } from "../../ledger/judge.ts";
+import { recover, repair } from "../../ledger/operator.ts";
+import { needsRecovery } from "../../ledger/play.ts";
+import { accountOf } from "../../ledger/report.ts";
+import { caseOf, keyOf, seedOf } from "./cases.ts";
+import type { Call, Message, Reply } from "./link.ts";
+import { LiveVenue, type Surroundings } from "./venue.ts";
 
 export interface LedgerOptions extends Surroundings {
   readonly onViolation: (what: string) => void;

@@ -2,9 +2,9 @@
  * How a worker reaches the bank and the history. They live in the process of the soak test, which is never killed.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { Failure } from "../../../sdk/sdk.js";
-import type { Order, Report } from "../../ledger/history.js";
-import type { Outside } from "../../ledger/program/statements.js";
+import { Failure } from "../../../sdk/sdk.ts";
+import type { Order, Report } from "../../ledger/history.ts";
+import type { Outside } from "../../ledger/program/statements.ts";
 
 export interface Call {
   readonly is: "call";

@@ -1,17 +1,17 @@
 /**
  * One case of the ledger on a cluster that runs by itself. Each look waits until the runs of the case are at rest.
  */
-import type { Client, RunSummaryOut } from "../../../sdk/client.js";
-import type { Workflow } from "../../../sdk/sdk.js";
-import { Bank } from "../../ledger/bank.js";
-import type { Case } from "../../ledger/case.js";
-import { approve, tell } from "../../ledger/customers.js";
-import { History, isOpen, type Output, type Run, type WorkerInfo } from "../../ledger/history.js";
-import { Observer, withPaths } from "../../ledger/observer.js";
-import type { Outcome, Venue } from "../../ledger/stage.js";
-import type { Input } from "../../ledger/program/statements.js";
-import { seedOf } from "./cases.js";
-import { ledgerDefinitions, nowhere } from "./workflows.js";
+import type { Client, RunSummaryOut } from "../../../sdk/client.ts";
+import type { Workflow } from "../../../sdk/sdk.ts";
+import { Bank } from "../../ledger/bank.ts";
+import type { Case } from "../../ledger/case.ts";
+import { approve, tell } from "../../ledger/customers.ts";
+import { History, isOpen, type Output, type Run, type WorkerInfo } from "../../ledger/history.ts";
+import { Observer, withPaths } from "../../ledger/observer.ts";
+import type { Outcome, Venue } from "../../ledger/stage.ts";
+import type { Input } from "../../ledger/program/statements.ts";
+import { seedOf } from "./cases.ts";
+import { ledgerDefinitions, nowhere } from "./workflows.ts";
 
 export interface Surroundings {
   /** A restore replaces the client. */

@@ -1,11 +1,11 @@
 /**
  * The workflows that execute the programs of the ledger. Each run draws its program from the seed in its path.
  */
-import { activity, channel, Failure, implement, typed, workflow, type Workflow } from "../../../sdk/sdk.js";
-import { numbersOf, workflowNames, type WorkflowName } from "../../ledger/case.js";
-import type { Order, Output } from "../../ledger/history.js";
-import { execute, type Code, type Input, type Outside } from "../../ledger/program/statements.js";
-import { caseOf, seedOf } from "./cases.js";
+import { activity, channel, Failure, implement, typed, workflow, type Workflow } from "../../../sdk/sdk.ts";
+import { numbersOf, workflowNames, type WorkflowName } from "../../ledger/case.ts";
+import type { Order, Output } from "../../ledger/history.ts";
+import { execute, type Code, type Input, type Outside } from "../../ledger/program/statements.ts";
+import { caseOf, seedOf } from "./cases.ts";
 
 /** Only the death of a worker leads to a further attempt. */
 const retry = { attempts: 10, first: 1, max: 1 };

@@ -3,19 +3,19 @@
  *
  * The worker repeats this until it has stored the outcome, so each child continues at most once for one rewind.
  */
-import type { StateOut } from "../../../../protocol/http/responses.js";
-import { fingerprint } from "../../../../protocol/frozen/fingerprint.js";
-import { namespaceOf, splitId } from "../../../../protocol/frozen/names.js";
-import type { Child } from "../../../rules/rewind/children.js";
-import { deletedSignalsRisk } from "../../../rules/rewind/risks.js";
-import type { ChildChecks, RunningData } from "../../../format/run.js";
-import { inGroups } from "../../repairs/repair.js";
-import type { StateApi } from "../../service.js";
-import { droppedBeforeMs, lookAt } from "./children.js";
-import { lookAtDropped } from "./dropped.js";
-import { newReport } from "../report.js";
-import { checkChild, continueChildren, forChild, makeWay, type Call } from "../rewind.js";
-import { signalsTo, unreadSignals, upToLastOf, type Signal } from "../signals.js";
+import type { StateOut } from "../../../../protocol/http/responses.ts";
+import { fingerprint } from "../../../../protocol/frozen/fingerprint.ts";
+import { namespaceOf, splitId } from "../../../../protocol/frozen/names.ts";
+import type { Child } from "../../../rules/rewind/children.ts";
+import { deletedSignalsRisk } from "../../../rules/rewind/risks.ts";
+import type { ChildChecks, RunningData } from "../../../format/run.ts";
+import { inGroups } from "../../repairs/repair.ts";
+import type { StateApi } from "../../service.ts";
+import { droppedBeforeMs, lookAt } from "./children.ts";
+import { lookAtDropped } from "./dropped.ts";
+import { newReport } from "../report.ts";
+import { checkChild, continueChildren, forChild, makeWay, type Call } from "../rewind.ts";
+import { signalsTo, unreadSignals, upToLastOf, type Signal } from "../signals.ts";
 
 /** The run that the worker holds. */
 interface Held {

@@ -1,21 +1,21 @@
 /**
  * Looks at the children whose starts a rewind keeps, and changes none. runs/rules/rewind/children.ts decides what happens to each.
  */
-import { closedChannelOf, readAs } from "../../../format/format.js";
-import { isGoneResult } from "../../../../protocol/frozen/gone.js";
-import { cancelChannel, resultChannel, resultOwner } from "../../../../protocol/frozen/names.js";
-import { labelOf, onlyReceive, parseLabel } from "../../../format/operation.js";
-import { awaitedIn, fateOf, fateOfDeleted, hasTakeIn, isLaterRun } from "../../../rules/rewind/children.js";
-import { fateInFork, fateOfReplaced, unfinishedIn, type Child, type Fate } from "../../../rules/rewind/children.js";
-import type { Rewind } from "../../../rules/rewind/rewind.js";
-import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../../format/run.js";
-import type { RunView } from "../../../views/summary.js";
-import { dropOutline, readOutline } from "../../repairs/outline.js";
-import { inGroups } from "../../repairs/repair.js";
-import type { StateApi } from "../../service.js";
-import { isMessage } from "../../../../protocol/names.js";
-import { keySeed as keySeedOf } from "../../../format/random.js";
-import { checkReadable, decode, hasEnded, loadRun, ignoring } from "../../states.js";
+import { closedChannelOf, readAs } from "../../../format/format.ts";
+import { isGoneResult } from "../../../../protocol/frozen/gone.ts";
+import { cancelChannel, resultChannel, resultOwner } from "../../../../protocol/frozen/names.ts";
+import { labelOf, onlyReceive, parseLabel } from "../../../format/operation.ts";
+import { awaitedIn, fateOf, fateOfDeleted, hasTakeIn, isLaterRun } from "../../../rules/rewind/children.ts";
+import { fateInFork, fateOfReplaced, unfinishedIn, type Child, type Fate } from "../../../rules/rewind/children.ts";
+import type { Rewind } from "../../../rules/rewind/rewind.ts";
+import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../../format/run.ts";
+import type { RunView } from "../../../views/summary.ts";
+import { dropOutline, readOutline } from "../../repairs/outline.ts";
+import { inGroups } from "../../repairs/repair.ts";
+import type { StateApi } from "../../service.ts";
+import { isMessage } from "../../../../protocol/names.ts";
+import { keySeed as keySeedOf } from "../../../format/random.ts";
+import { checkReadable, decode, hasEnded, loadRun, ignoring } from "../../states.ts";
 
 /** A child whose start stays in the journal. */
 export interface KeptChild extends Child {

@@ -4,21 +4,21 @@
  *
  * The search finds candidates in the index, and follows their parents upwards.
  */
-import type { StateOut } from "../../../../protocol/http/responses.js";
-import { owedLabel } from "../../../../protocol/frozen/names.js";
-import { markLabel } from "../../../../protocol/labels.js";
-import { isMessage, prefixOf } from "../../../../protocol/names.js";
-import { readAs } from "../../../format/format.js";
-import { childrenIn, isFoundAgain, mayBeDerived, type Child } from "../../../rules/rewind/children.js";
-import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../../rules/rewind/dropped-work.js";
-import type { Rewind } from "../../../rules/rewind/rewind.js";
-import type { HiddenDebtor } from "../../../rules/rewind/risks.js";
-import type { Received } from "../../../format/run.js";
-import type { RunView } from "../../../views/summary.js";
-import type { StateApi, StateQuery } from "../../service.js";
-import { apart, decodeRun, ignoring } from "../../states.js";
-import { Ancestors, isStartedBy, viewEvenIfHidden, type Ancestor } from "../ancestors.js";
-import { journalOf } from "./children.js";
+import type { StateOut } from "../../../../protocol/http/responses.ts";
+import { owedLabel } from "../../../../protocol/frozen/names.ts";
+import { markLabel } from "../../../../protocol/labels.ts";
+import { isMessage, prefixOf } from "../../../../protocol/names.ts";
+import { readAs } from "../../../format/format.ts";
+import { childrenIn, isFoundAgain, mayBeDerived, type Child } from "../../../rules/rewind/children.ts";
+import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../../rules/rewind/dropped-work.ts";
+import type { Rewind } from "../../../rules/rewind/rewind.ts";
+import type { HiddenDebtor } from "../../../rules/rewind/risks.ts";
+import type { Received } from "../../../format/run.ts";
+import type { RunView } from "../../../views/summary.ts";
+import type { StateApi, StateQuery } from "../../service.ts";
+import { apart, decodeRun, ignoring } from "../../states.ts";
+import { Ancestors, isStartedBy, viewEvenIfHidden, type Ancestor } from "../ancestors.ts";
+import { journalOf } from "./children.ts";
 
 /** The filters for the states of the runs that are open, or have ended with an error. */
 const unfinished = [

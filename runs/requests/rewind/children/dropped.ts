@@ -4,9 +4,9 @@
  * The code starts these children again. So the old ones must end first, and none of them may have a failed
  * compensation.
  */
-import { markLabel } from "../../../../protocol/labels.js";
-import { isMessage } from "../../../../protocol/names.js";
-import { retriedRun } from "../../../format/repairs/owed.js";
+import { markLabel } from "../../../../protocol/labels.ts";
+import { isMessage } from "../../../../protocol/names.ts";
+import { retriedRun } from "../../../format/repairs/owed.ts";
 import {
   adviceForLaterRun,
   isFoundAgain,
@@ -15,22 +15,22 @@ import {
   isWithObject,
   laterRunOf,
   hasFailedCompensation,
-} from "../../../rules/rewind/children.js";
-import { unfinishedIn, type Child } from "../../../rules/rewind/children.js";
-import { droppedStarts, repeatedLoops } from "../../../rules/rewind/dropped-work.js";
-import { behindCompensation, type Rewind } from "../../../rules/rewind/rewind.js";
-import { possibleDebtRisk, spawnedByCompensations, spawnedChildRisk, type Risk } from "../../../rules/rewind/risks.js";
-import { receivedByLoops, withFailedIterations } from "../../../rules/rewind/values.js";
-import type { RunningData } from "../../../format/run.js";
-import type { RunView } from "../../../views/summary.js";
-import { inGroups } from "../../repairs/repair.js";
-import type { StateApi } from "../../service.js";
-import { checkReadable, hasEnded, loadRun, ignoring } from "../../states.js";
-import { checkNotHidden } from "../ancestors.js";
-import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
-import { childrenOfLoops, possibleDebtor, repeatedDebtors } from "./descendants.js";
-import { openDescendants, type OpenDescendants } from "./open-descendants.js";
-import { sharedChildren } from "./inherited.js";
+} from "../../../rules/rewind/children.ts";
+import { unfinishedIn, type Child } from "../../../rules/rewind/children.ts";
+import { droppedStarts, repeatedLoops } from "../../../rules/rewind/dropped-work.ts";
+import { behindCompensation, type Rewind } from "../../../rules/rewind/rewind.ts";
+import { possibleDebtRisk, spawnedByCompensations, spawnedChildRisk, type Risk } from "../../../rules/rewind/risks.ts";
+import { receivedByLoops, withFailedIterations } from "../../../rules/rewind/values.ts";
+import type { RunningData } from "../../../format/run.ts";
+import type { RunView } from "../../../views/summary.ts";
+import { inGroups } from "../../repairs/repair.ts";
+import type { StateApi } from "../../service.ts";
+import { checkReadable, hasEnded, loadRun, ignoring } from "../../states.ts";
+import { checkNotHidden } from "../ancestors.ts";
+import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.ts";
+import { childrenOfLoops, possibleDebtor, repeatedDebtors } from "./descendants.ts";
+import { openDescendants, type OpenDescendants } from "./open-descendants.ts";
+import { sharedChildren } from "./inherited.ts";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {

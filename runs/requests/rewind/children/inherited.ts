@@ -2,20 +2,20 @@
  * A fork has copied the starts of children from its original, and so have the other forks of that run. This finds the
  * children that a rewind of the fork must leave to those runs, and changes nothing.
  */
-import { prefixOf, typeOf } from "../../../../protocol/names.js";
-import { originsOf } from "../../../format/repairs/ancestry.js";
-import { childrenIn, isFoundAgain } from "../../../rules/rewind/children.js";
-import { droppedStarts } from "../../../rules/rewind/dropped-work.js";
-import type { Rewind } from "../../../rules/rewind/rewind.js";
-import { sharedFailureRisk, type Risk } from "../../../rules/rewind/risks.js";
-import type { RunView } from "../../../views/summary.js";
-import { originalsOf } from "../../forks/records.js";
-import { inGroups } from "../../repairs/repair.js";
-import type { StateApi } from "../../service.js";
-import { apart, hasEnded, ignoring } from "../../states.js";
-import { journalOf } from "./children.js";
-import { loadOther, searchAtMost } from "./descendants.js";
-import { neededByOriginals } from "../original.js";
+import { prefixOf, typeOf } from "../../../../protocol/names.ts";
+import { originsOf } from "../../../format/repairs/ancestry.ts";
+import { childrenIn, isFoundAgain } from "../../../rules/rewind/children.ts";
+import { droppedStarts } from "../../../rules/rewind/dropped-work.ts";
+import type { Rewind } from "../../../rules/rewind/rewind.ts";
+import { sharedFailureRisk, type Risk } from "../../../rules/rewind/risks.ts";
+import type { RunView } from "../../../views/summary.ts";
+import { originalsOf } from "../../forks/records.ts";
+import { inGroups } from "../../repairs/repair.ts";
+import type { StateApi } from "../../service.ts";
+import { apart, hasEnded, ignoring } from "../../states.ts";
+import { journalOf } from "./children.ts";
+import { loadOther, searchAtMost } from "./descendants.ts";
+import { neededByOriginals } from "../original.ts";
 
 /** The search for other forks reads at most this many open runs of the type, and as many ended ones. */
 const searchedMax = 2000;

@@ -4,16 +4,16 @@
  * The search goes down through the journals. If one of them does not name all the children of its run, a second search
  * goes up from the open runs of the namespace.
  */
-import { isMessage, repairsChannel } from "../../../../protocol/names.js";
-import { ancestryMax, originsOf } from "../../../format/repairs/ancestry.js";
-import { childrenIn, hasForgottenChildren, isInterrupted } from "../../../rules/rewind/children.js";
-import { repeatedLoops } from "../../../rules/rewind/dropped-work.js";
-import type { Rewind } from "../../../rules/rewind/rewind.js";
-import type { RunView } from "../../../views/summary.js";
-import type { StateApi } from "../../service.js";
-import { hasEnded, ignoring } from "../../states.js";
-import { Descendants, isAtOrBelow, searchAtMost } from "./descendants.js";
-import { repeatedRuns, startsIn } from "../repeated-runs.js";
+import { isMessage, repairsChannel } from "../../../../protocol/names.ts";
+import { ancestryMax, originsOf } from "../../../format/repairs/ancestry.ts";
+import { childrenIn, hasForgottenChildren, isInterrupted } from "../../../rules/rewind/children.ts";
+import { repeatedLoops } from "../../../rules/rewind/dropped-work.ts";
+import type { Rewind } from "../../../rules/rewind/rewind.ts";
+import type { RunView } from "../../../views/summary.ts";
+import type { StateApi } from "../../service.ts";
+import { hasEnded, ignoring } from "../../states.ts";
+import { Descendants, isAtOrBelow, searchAtMost } from "./descendants.ts";
+import { repeatedRuns, startsIn } from "../repeated-runs.ts";
 
 /** The IDs have no namespace. */
 export interface OpenDescendants {

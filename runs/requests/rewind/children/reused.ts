@@ -5,23 +5,23 @@
  * old result, even if a compensation has reversed that work. If it gives another one, the work happens twice. So a rewind
  * that drops the start of such a child is a risk.
  */
-import { isMessage, typeOf } from "../../../../protocol/names.js";
-import { readAs } from "../../../format/format.js";
-import type { JournalEntry } from "../../../format/run.js";
-import { hasForgottenChildren, isInterrupted } from "../../../rules/rewind/children.js";
-import { droppedStarts, repeatedLoops } from "../../../rules/rewind/dropped-work.js";
-import { stepsOfLoops, workOfDescendant } from "../../../rules/rewind/dry-run.js";
-import { behindCompensation, type Rewind } from "../../../rules/rewind/rewind.js";
-import { reusedChildRisk, uncheckedRisk, unlistedChildrenRisk, type Risk } from "../../../rules/rewind/risks.js";
-import { ValuesOfChildren } from "../../../rules/rewind/child-values.js";
-import type { RunView } from "../../../views/summary.js";
-import { hiddenSteps } from "../../repairs/outline.js";
-import type { StateApi } from "../../service.js";
-import { hasEnded, ignoring } from "../../states.js";
-import { journalOf } from "./children.js";
-import { allChildrenOfLoops, mayHaveStarted } from "./descendants.js";
-import { repeatedRuns, startsIn, type Start } from "../repeated-runs.js";
-import type { Report } from "../report.js";
+import { isMessage, typeOf } from "../../../../protocol/names.ts";
+import { readAs } from "../../../format/format.ts";
+import type { JournalEntry } from "../../../format/run.ts";
+import { hasForgottenChildren, isInterrupted } from "../../../rules/rewind/children.ts";
+import { droppedStarts, repeatedLoops } from "../../../rules/rewind/dropped-work.ts";
+import { stepsOfLoops, workOfDescendant } from "../../../rules/rewind/dry-run.ts";
+import { behindCompensation, type Rewind } from "../../../rules/rewind/rewind.ts";
+import { reusedChildRisk, uncheckedRisk, unlistedChildrenRisk, type Risk } from "../../../rules/rewind/risks.ts";
+import { ValuesOfChildren } from "../../../rules/rewind/child-values.ts";
+import type { RunView } from "../../../views/summary.ts";
+import { hiddenSteps } from "../../repairs/outline.ts";
+import type { StateApi } from "../../service.ts";
+import { hasEnded, ignoring } from "../../states.ts";
+import { journalOf } from "./children.ts";
+import { allChildrenOfLoops, mayHaveStarted } from "./descendants.ts";
+import { repeatedRuns, startsIn, type Start } from "../repeated-runs.ts";
+import type { Report } from "../report.ts";
 
 /**
  * Adds the work of the dropped children to the report, and finds those that the next start would find.

@@ -2,17 +2,17 @@
  * `slct run cancel`, `terminate`, `resume` and `retry`: for runs that are named, that come in the input, or that pass a filter.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { present } from "../../../../protocol/frozen/present.js";
-import { pageMax } from "../../../../protocol/http/paths.js";
-import type { RunOut } from "../../../../protocol/http/runs.js";
-import type { RetryRunOptions } from "../../../../sdk/client/runs/repairs.js";
-import { ignoring } from "../../../../sdk/values/errors.js";
-import { key } from "../../input/arguments.js";
-import { noteOf, UsageError } from "../../errors.js";
-import { eachOf } from "../../many.js";
-import { resumeText, retryText } from "../../runs/repair-text.js";
-import { readTree } from "../../runs/tree.js";
-import { act, type Shell } from "../../shell.js";
+import { present } from "../../../../protocol/frozen/present.ts";
+import { pageMax } from "../../../../protocol/http/paths.ts";
+import type { RunOut } from "../../../../protocol/http/runs.ts";
+import type { RetryRunOptions } from "../../../../sdk/client/runs/repairs.ts";
+import { ignoring } from "../../../../sdk/values/errors.ts";
+import { key } from "../../input/arguments.ts";
+import { noteOf, UsageError } from "../../errors.ts";
+import { eachOf } from "../../many.ts";
+import { resumeText, retryText } from "../../runs/repair-text.ts";
+import { readTree } from "../../runs/tree.ts";
+import { act, type Shell } from "../../shell.ts";
 import {
   addFilterOptions,
   changeAll,
@@ -21,8 +21,8 @@ import {
   report,
   verbs,
   type FilterOptions,
-} from "./filter.js";
-import { acceptOption, dropSignalsOption, forceOption, ifPlanOption, showRepair } from "./repairs.js";
+} from "./filter.ts";
+import { acceptOption, dropSignalsOption, forceOption, ifPlanOption, showRepair } from "./repairs.ts";
 
 interface Options extends FilterOptions {
   readonly reason?: string;

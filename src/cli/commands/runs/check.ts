@@ -3,15 +3,15 @@
  */
 import { Console } from "node:console";
 import type { Command } from "@commander-js/extra-typings";
-import type { CheckOptions, CheckReport } from "../../../../sdk/sdk.js";
-import { key, whole } from "../../input/arguments.js";
-import { loadCodecs } from "../../input/codecs.js";
-import { noteOf } from "../../errors.js";
-import type { Output } from "../../output/output.js";
-import { checkPython } from "../../runs/python-check.js";
-import { act } from "../../shell.js";
-import { visible } from "../../output/text.js";
-import { loadWorkflows } from "../../input/workflows-file.js";
+import type { CheckOptions, CheckReport } from "../../../../sdk/sdk.ts";
+import { key, whole } from "../../input/arguments.ts";
+import { loadCodecs } from "../../input/codecs.ts";
+import { noteOf } from "../../errors.ts";
+import type { Output } from "../../output/output.ts";
+import { checkPython } from "../../runs/python-check.ts";
+import { act } from "../../shell.ts";
+import { visible } from "../../output/text.ts";
+import { loadWorkflows } from "../../input/workflows-file.ts";
 
 /** How often the progress is shown. A terminal has one line for it, and a log gets a new one each time. */
 const progressMs = { terminal: 200, log: 5000 };

@@ -3,13 +3,13 @@
  */
 import { resolve } from "node:path";
 import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
-import { parseDuration } from "../../../../protocol/duration.js";
-import { countText } from "../../../../runs/views/phrase.js";
-import type { Export } from "../../archive/export.js";
-import { instant, key, time, whole } from "../../input/arguments.js";
-import { exits, noteOf, Stopped } from "../../errors.js";
-import { invocationOf } from "../../invocation.js";
-import { act, type Shell } from "../../shell.js";
+import { parseDuration } from "../../../../protocol/duration.ts";
+import { countText } from "../../../../runs/views/phrase.ts";
+import type { Export } from "../../archive/export.ts";
+import { instant, key, time, whole } from "../../input/arguments.ts";
+import { exits, noteOf, Stopped } from "../../errors.ts";
+import { invocationOf } from "../../invocation.ts";
+import { act, type Shell } from "../../shell.ts";
 
 /** These two bound the memory: an export holds one file, and the timelines of a few runs. */
 const fileBytesMax = 64 * 1024 * 1024;
@@ -69,10 +69,10 @@ function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): numbe
 async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
   const { requester, codecs, out, signal, patient } = shell;
   // These modules are loaded only here, because they would slow down the start of every command.
-  const { folderOf, openObjectStore } = await import("../../../../cluster/object-store/open.js");
-  const { exportRuns } = await import("../../archive/export.js");
-  const { hourOf } = await import("../../archive/files.js");
-  const { knownFolder } = await import("../../archive/known-folders.js");
+  const { folderOf, openObjectStore } = await import("../../../../cluster/object-store/open.ts");
+  const { exportRuns } = await import("../../archive/export.ts");
+  const { hourOf } = await import("../../archive/files.ts");
+  const { knownFolder } = await import("../../archive/known-folders.ts");
   const { env } = shell.invocation;
   const { to, until = hourOf(Date.now()), prefix = "" } = flags;
   const url = /^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`;

@@ -2,25 +2,25 @@
  * What the commands share that change many runs: the options of a filter, the question before it is applied, and the report.
  */
 import { InvalidArgumentError, Option, type Command, type OptionValues } from "@commander-js/extra-typings";
-import { present } from "../../../../protocol/frozen/present.js";
-import { parseBound } from "../../../../protocol/limits.js";
-import { mergedWarnings } from "../../../../protocol/http/queries.js";
-import { countText } from "../../../../runs/views/phrase.js";
-import { planLength, plannedMax } from "../../../../runs/format/repairs/repair.js";
-import { defaultStatus } from "../../../../runs/views/summary.js";
-import { statusFilters, type RunsChangedOut, type RunStatusFilter } from "../../../../protocol/http/runs.js";
-import { randomHex } from "../../../../sdk/client/http/request.js";
-import type { ChangeRunsOptions, RunFilter } from "../../../../sdk/client/runs/runs.js";
-import { key, pairs } from "../../input/arguments.js";
-import { noteOf, UsageError } from "../../errors.js";
-import { refuseUnclearFilters } from "../../input/filter-flags.js";
-import { confirm } from "../../input/input.js";
-import { requestIdOption } from "../../repeatable.js";
-import { Progress } from "../../runs/progress.js";
-import { totalsText } from "../../runs/repair-text.js";
-import type { Shell } from "../../shell.js";
-import { option } from "../../output/suggestions.js";
-import { offerPlan } from "./repairs.js";
+import { present } from "../../../../protocol/frozen/present.ts";
+import { parseBound } from "../../../../protocol/limits.ts";
+import { mergedWarnings } from "../../../../protocol/http/queries.ts";
+import { countText } from "../../../../runs/views/phrase.ts";
+import { planLength, plannedMax } from "../../../../runs/format/repairs/repair.ts";
+import { defaultStatus } from "../../../../runs/views/summary.ts";
+import { statusFilters, type RunsChangedOut, type RunStatusFilter } from "../../../../protocol/http/runs.ts";
+import { randomHex } from "../../../../sdk/client/http/request.ts";
+import type { ChangeRunsOptions, RunFilter } from "../../../../sdk/client/runs/runs.ts";
+import { key, pairs } from "../../input/arguments.ts";
+import { noteOf, UsageError } from "../../errors.ts";
+import { refuseUnclearFilters } from "../../input/filter-flags.ts";
+import { confirm } from "../../input/input.ts";
+import { requestIdOption } from "../../repeatable.ts";
+import { Progress } from "../../runs/progress.ts";
+import { totalsText } from "../../runs/repair-text.ts";
+import type { Shell } from "../../shell.ts";
+import { option } from "../../output/suggestions.ts";
+import { offerPlan } from "./repairs.ts";
 
 export interface FilterOptions {
   readonly type?: string;

@@ -2,20 +2,20 @@
  * `slct run ls` and `slct run count`: find and count runs.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { FoundRunOut } from "../../../../protocol/http/queries.js";
-import type { Json } from "../../../../protocol/http/responses.js";
-import { runStatuses } from "../../../../protocol/http/runs.js";
-import { isEnd } from "../../../../runs/views/summary.js";
-import type { CountRunsOptions, ListRunsOptions, RunCount, RunList } from "../../../../sdk/client.js";
-import { instant, key, pairs, whole } from "../../input/arguments.js";
-import { since } from "../../output/describe.js";
-import { refuseUnclearFilters } from "../../input/filter-flags.js";
-import { writeJson } from "../../output/json.js";
-import { firstOf, list, type Ask } from "../../many.js";
-import { errorText } from "../../runs/record-text.js";
-import { act, show, type Shell } from "../../shell.js";
-import { cut, spanText } from "../../output/text.js";
-import { statusOption, warnOfQuery, whereOption } from "./filter.js";
+import type { FoundRunOut } from "../../../../protocol/http/queries.ts";
+import type { Json } from "../../../../protocol/http/responses.ts";
+import { runStatuses } from "../../../../protocol/http/runs.ts";
+import { isEnd } from "../../../../runs/views/summary.ts";
+import type { CountRunsOptions, ListRunsOptions, RunCount, RunList } from "../../../../sdk/client.ts";
+import { instant, key, pairs, whole } from "../../input/arguments.ts";
+import { since } from "../../output/describe.ts";
+import { refuseUnclearFilters } from "../../input/filter-flags.ts";
+import { writeJson } from "../../output/json.ts";
+import { firstOf, list, type Ask } from "../../many.ts";
+import { errorText } from "../../runs/record-text.ts";
+import { act, show, type Shell } from "../../shell.ts";
+import { cut, spanText } from "../../output/text.ts";
+import { statusOption, warnOfQuery, whereOption } from "./filter.ts";
 
 /** What a table shows unless the user asks for more. Programs get everything. */
 const rowsMax = 50;

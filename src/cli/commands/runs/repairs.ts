@@ -2,17 +2,17 @@
  * `slct run settle`, `reset` and `fork`: repairs at one step of one run.
  */
 import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
-import { present } from "../../../../protocol/frozen/present.js";
-import type { RetryOut } from "../../../../protocol/http/runs.js";
-import type { Settlement, SettleOptions } from "../../../../sdk/client/runs/repairs.js";
-import { randomHex } from "../../../../sdk/client/http/request.js";
-import { key } from "../../input/arguments.js";
-import { noteOf, UsageError } from "../../errors.js";
-import { inputOf } from "../../output/json.js";
-import { repeatable, requestIdOption } from "../../repeatable.js";
-import { forkText, resetText, settleText } from "../../runs/repair-text.js";
-import { act, type Shell } from "../../shell.js";
-import { option } from "../../output/suggestions.js";
+import { present } from "../../../../protocol/frozen/present.ts";
+import type { RetryOut } from "../../../../protocol/http/runs.ts";
+import type { Settlement, SettleOptions } from "../../../../sdk/client/runs/repairs.ts";
+import { randomHex } from "../../../../sdk/client/http/request.ts";
+import { key } from "../../input/arguments.ts";
+import { noteOf, UsageError } from "../../errors.ts";
+import { inputOf } from "../../output/json.ts";
+import { repeatable, requestIdOption } from "../../repeatable.ts";
+import { forkText, resetText, settleText } from "../../runs/repair-text.ts";
+import { act, type Shell } from "../../shell.ts";
+import { option } from "../../output/suggestions.ts";
 
 type Flags = Pick<SettleOptions, "reason" | "dryRun" | "force" | "accept" | "ifPlan" | "requestId">;
 type SettleFlags = Flags & { readonly value?: string; readonly error?: string };

@@ -3,27 +3,27 @@
  */
 import { text as textOf } from "node:stream/consumers";
 import { InvalidArgumentError, Option, type Command } from "@commander-js/extra-typings";
-import { inlineBytesMax, isReference } from "../../../../protocol/large-values.js";
-import { external } from "../../../../sdk/values/start.js";
-import { instant as checkedTime } from "../../../../sdk/values/cases.js";
-import { key, pairs, time, whole } from "../../input/arguments.js";
-import { download } from "../../states/download.js";
-import { noteOf } from "../../errors.js";
-import { plainOf, writeJson } from "../../output/json.js";
-import { repeatable } from "../../repeatable.js";
-import { bytesOption, fileOption, runValueOf } from "../../input/run-value.js";
-import { act, show, type Shell } from "../../shell.js";
-import { option } from "../../output/suggestions.js";
-import { visible } from "../../output/text.js";
-import { addChanges } from "./changes.js";
-import { addCheck } from "./check.js";
-import { addExport } from "./export.js";
-import { addFork, addReset, addSettle } from "./repairs.js";
-import { addAsk, addTell } from "./signals.js";
-import { addStream } from "./stream.js";
-import { addCount, addList } from "./lists.js";
-import { addShow } from "./views.js";
-import { addHistory, addWhy } from "./why.js";
+import { inlineBytesMax, isReference } from "../../../../protocol/large-values.ts";
+import { external } from "../../../../sdk/values/start.ts";
+import { instant as checkedTime } from "../../../../sdk/values/cases.ts";
+import { key, pairs, time, whole } from "../../input/arguments.ts";
+import { download } from "../../states/download.ts";
+import { noteOf } from "../../errors.ts";
+import { plainOf, writeJson } from "../../output/json.ts";
+import { repeatable } from "../../repeatable.ts";
+import { bytesOption, fileOption, runValueOf } from "../../input/run-value.ts";
+import { act, show, type Shell } from "../../shell.ts";
+import { option } from "../../output/suggestions.ts";
+import { visible } from "../../output/text.ts";
+import { addChanges } from "./changes.ts";
+import { addCheck } from "./check.ts";
+import { addExport } from "./export.ts";
+import { addFork, addReset, addSettle } from "./repairs.ts";
+import { addAsk, addTell } from "./signals.ts";
+import { addStream } from "./stream.ts";
+import { addCount, addList } from "./lists.ts";
+import { addShow } from "./views.ts";
+import { addHistory, addWhy } from "./why.ts";
 
 const priorityMax = 999_999_999;
 
@@ -101,7 +101,7 @@ async function definitionOf(name: string, given: { version: string | undefined; 
   if (given.activity === undefined)
     return given.version === undefined ? undefined : external({ name, version: given.version });
   // The code of workflows is loaded only here, because it would slow down the start of every command.
-  const { activity } = await import("../../../../sdk/library/activity.js");
+  const { activity } = await import("../../../../sdk/library/activity.ts");
   return { ...external(activity<never, unknown>(name, given.activity)), isByName: true };
 }
 

@@ -2,18 +2,18 @@
  * `slct run tell` and `slct run ask`: a signal to one run or to many, and a request with its reply.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { plainOf } from "../../output/json.js";
-import { SlctError, type Json } from "../../../../sdk/client.js";
-import { randomHex } from "../../../../sdk/client/http/request.js";
-import { ignoring } from "../../../../sdk/values/errors.js";
-import { time } from "../../input/arguments.js";
-import { UsageError } from "../../errors.js";
-import { repeatable, requestIdOption } from "../../repeatable.js";
-import type { Invocation } from "../../invocation.js";
-import { bytesOption, fileOption, runValueOf, type ValueFlags } from "../../input/run-value.js";
-import { act, type Shell } from "../../shell.js";
-import { option } from "../../output/suggestions.js";
-import { addFilterOptions, changeAll, checkWithoutFilter, hasFilter, report, type FilterOptions } from "./filter.js";
+import { plainOf } from "../../output/json.ts";
+import { SlctError, type Json } from "../../../../sdk/client.ts";
+import { randomHex } from "../../../../sdk/client/http/request.ts";
+import { ignoring } from "../../../../sdk/values/errors.ts";
+import { time } from "../../input/arguments.ts";
+import { UsageError } from "../../errors.ts";
+import { repeatable, requestIdOption } from "../../repeatable.ts";
+import type { Invocation } from "../../invocation.ts";
+import { bytesOption, fileOption, runValueOf, type ValueFlags } from "../../input/run-value.ts";
+import { act, type Shell } from "../../shell.ts";
+import { option } from "../../output/suggestions.ts";
+import { addFilterOptions, changeAll, checkWithoutFilter, hasFilter, report, type FilterOptions } from "./filter.ts";
 
 interface TellOptions extends FilterOptions, ValueFlags {
   readonly ahead?: true;

@@ -2,12 +2,12 @@
  * `slct run stream`: prints what the steps of a run publish, or lists its streams.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { RunOut } from "../../../../protocol/http/runs.js";
-import { SlctError, ignoring } from "../../../../sdk/values/errors.js";
-import { whole } from "../../input/arguments.js";
-import { noteOf } from "../../errors.js";
-import { StreamText } from "../../runs/stream-text.js";
-import { act, type Shell } from "../../shell.js";
+import type { RunOut } from "../../../../protocol/http/runs.ts";
+import { SlctError, ignoring } from "../../../../sdk/values/errors.ts";
+import { whole } from "../../input/arguments.ts";
+import { noteOf } from "../../errors.ts";
+import { StreamText } from "../../runs/stream-text.ts";
+import { act, type Shell } from "../../shell.ts";
 
 interface Options {
   readonly from?: number;

@@ -2,11 +2,11 @@
  * `slct run show`: what one run has done.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { whole } from "../../input/arguments.js";
-import { writeJson } from "../../output/json.js";
-import { runText } from "../../runs/run-text.js";
-import { endOf, readTree } from "../../runs/tree.js";
-import { act, show, type Shell } from "../../shell.js";
+import { whole } from "../../input/arguments.ts";
+import { writeJson } from "../../output/json.ts";
+import { runText } from "../../runs/run-text.ts";
+import { endOf, readTree } from "../../runs/tree.ts";
+import { act, show, type Shell } from "../../shell.ts";
 
 /** What a table shows unless the user asks for more. Programs get everything. */
 const rowsMax = 50;

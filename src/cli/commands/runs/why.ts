@@ -2,19 +2,19 @@
  * `slct run why`, `run history`, `findings` and `timers`: what waits, for whom, and what helps.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { pages, type Page } from "../../../../sdk/client/http/request.js";
-import { ignoring } from "../../../../sdk/values/errors.js";
-import { splitId } from "../../../../protocol/frozen/names.js";
-import { messageName, scheduleName, typeOf } from "../../../../protocol/names.js";
-import { statePath } from "../../../../protocol/http/paths.js";
-import type * as out from "../../../../protocol/http/inspection.js";
-import { seconds, whole } from "../../input/arguments.js";
-import { since } from "../../output/describe.js";
-import type { Columns } from "../../output/output.js";
-import { act, show, type Shell } from "../../shell.js";
-import { timeText } from "../../output/text.js";
-import { readFacts } from "../../why/facts.js";
-import { incomplete, partyText, whyText } from "../../why/text.js";
+import { pages, type Page } from "../../../../sdk/client/http/request.ts";
+import { ignoring } from "../../../../sdk/values/errors.ts";
+import { splitId } from "../../../../protocol/frozen/names.ts";
+import { messageName, scheduleName, typeOf } from "../../../../protocol/names.ts";
+import { statePath } from "../../../../protocol/http/paths.ts";
+import type * as out from "../../../../protocol/http/inspection.ts";
+import { seconds, whole } from "../../input/arguments.ts";
+import { since } from "../../output/describe.ts";
+import type { Columns } from "../../output/output.ts";
+import { act, show, type Shell } from "../../shell.ts";
+import { timeText } from "../../output/text.ts";
+import { readFacts } from "../../why/facts.ts";
+import { incomplete, partyText, whyText } from "../../why/text.ts";
 
 /** The API keeps its names for these changes. People see the words of the manual. */
 const changeTexts: Readonly<Record<string, string>> = { handed_out: "delivered", put_back: "committed" };

@@ -4,10 +4,10 @@
  * A difference pauses the run, unless its version was raised. Even then, if a later call has the arguments that an earlier one
  * has stored and no longer has, that result belongs to the later call.
  */
-import { haveSameKey } from "../../../../runs/format/repairs/key-owners.js";
-import { hasQuirk, passedBy, type Run } from "../../../../sdk/interpreter/for-code.js";
-import type { Instance } from "../../../../sdk/workflow/replay/instance.js";
-import { SlctError } from "../../../../sdk/values/errors.js";
+import { haveSameKey } from "../../../../runs/format/repairs/key-owners.ts";
+import { hasQuirk, passedBy, type Run } from "../../../../sdk/interpreter/for-code.ts";
+import type { Instance } from "../../../../sdk/workflow/replay/instance.ts";
+import { SlctError } from "../../../../sdk/values/errors.ts";
 
 export interface Call {
   /** The name that the operation has in the journal. `is` is its label there. */

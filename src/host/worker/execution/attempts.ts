@@ -3,18 +3,18 @@
  *
  * They belong to a run and not to an execution: when the code of a run is replayed after a refusal, its steps continue.
  */
-import { countsAttempt, pausesStep } from "../../../../sdk/interpreter/for-code.js";
-import type { RunningData } from "../../../../runs/format/run.js";
-import { restoreOf } from "../../../../sdk/client/runs/access.js";
-import type { Run } from "../../../../sdk/interpreter/for-code.js";
-import type { StepContext } from "../../../../sdk/workflow/context.js";
-import { Failure, isSlctError, remoteError, writeError } from "../../../../sdk/values/errors.js";
-import { failureOf, writtenErrorOf } from "../protocol/errors.js";
-import type { Link } from "../session/link.js";
-import type { AttemptMessage, AttemptOrder, Ended, Refused } from "../protocol/messages.js";
-import { wrong } from "../protocol/schemas.js";
-import { fromWire } from "../protocol/values.js";
-import { weightOf } from "../session/weight.js";
+import { countsAttempt, pausesStep } from "../../../../sdk/interpreter/for-code.ts";
+import type { RunningData } from "../../../../runs/format/run.ts";
+import { restoreOf } from "../../../../sdk/client/runs/access.ts";
+import type { Run } from "../../../../sdk/interpreter/for-code.ts";
+import type { StepContext } from "../../../../sdk/workflow/context.ts";
+import { Failure, isSlctError, remoteError, writeError } from "../../../../sdk/values/errors.ts";
+import { failureOf, writtenErrorOf } from "../protocol/errors.ts";
+import type { Link } from "../session/link.ts";
+import type { AttemptMessage, AttemptOrder, Ended, Refused } from "../protocol/messages.ts";
+import { wrong } from "../protocol/schemas.ts";
+import { fromWire } from "../protocol/values.ts";
+import { weightOf } from "../session/weight.ts";
 
 /** Characters that one attempt has published and that wait for room in its stream. */
 const waitingLengthMax = 4 * 1024 * 1024;

@@ -4,10 +4,10 @@
  * These names are those of the journal, unless a command has failed before it was numbered, or a retry finishes compensations.
  * So the worker's numbers are counted apart from those of the scopes.
  */
-import type { Work } from "../../../../runs/format/repairs/key-owners.js";
-import type { OpenMap, Scope } from "../../../../sdk/interpreter/for-code.js";
-import type { Asked, Awaiting } from "../../../../sdk/workflow/context.js";
-import { SlctError } from "../../../../sdk/values/errors.js";
+import type { Work } from "../../../../runs/format/repairs/key-owners.ts";
+import type { OpenMap, Scope } from "../../../../sdk/interpreter/for-code.ts";
+import type { Asked, Awaiting } from "../../../../sdk/workflow/context.ts";
+import { SlctError } from "../../../../sdk/values/errors.ts";
 
 export interface Branch {
   readonly name: string;

@@ -1,16 +1,16 @@
 /**
  * Turns the cases of a command into those of a select, and their outcome into an event.
  */
-import type { ResultOut } from "../../../../protocol/http/responses.js";
-import type { Asked, Awaiting } from "../../../../sdk/workflow/context.js";
-import { withSender } from "../../../../sdk/workflow/operations/handovers.js";
-import type { OwnContext } from "../../../../sdk/workflow/replay/instance.js";
-import { screening } from "../../../../sdk/workflow/operations/received.js";
-import { after, at, otherwise, receiving, sending, type Case } from "../../../../sdk/values/cases.js";
-import { take, type Place } from "../../../../sdk/values/take.js";
-import { wrongName, type Branches } from "./branches.js";
-import type { WorkerAnswer, WireCase } from "../protocol/messages.js";
-import { fromWire } from "../protocol/values.js";
+import type { ResultOut } from "../../../../protocol/http/responses.ts";
+import type { Asked, Awaiting } from "../../../../sdk/workflow/context.ts";
+import { withSender } from "../../../../sdk/workflow/operations/handovers.ts";
+import type { OwnContext } from "../../../../sdk/workflow/replay/instance.ts";
+import { screening } from "../../../../sdk/workflow/operations/received.ts";
+import { after, at, otherwise, receiving, sending, type Case } from "../../../../sdk/values/cases.ts";
+import { take, type Place } from "../../../../sdk/values/take.ts";
+import { wrongName, type Branches } from "./branches.ts";
+import type { WorkerAnswer, WireCase } from "../protocol/messages.ts";
+import { fromWire } from "../protocol/values.ts";
 
 /** What any case can give. */
 export interface Selected extends Partial<Omit<Asked<unknown, unknown>, "ok">> {

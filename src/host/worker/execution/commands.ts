@@ -1,13 +1,13 @@
 /**
  * Performs the commands of one execution with the ordinary `p`, and turns what that gives into events.
  */
-import { readAs } from "../../../../runs/format/format.js";
-import { labelOf } from "../../../../runs/format/operation.js";
-import { resultOwner } from "../../../../protocol/frozen/names.js";
-import type { RunHeaders } from "../../../../runs/format/run.js";
-import { present } from "../../../../protocol/frozen/present.js";
-import type { ResultOut } from "../../../../protocol/http/responses.js";
-import { isHidden, parseKey } from "../../../../protocol/large-values.js";
+import { readAs } from "../../../../runs/format/format.ts";
+import { labelOf } from "../../../../runs/format/operation.ts";
+import { resultOwner } from "../../../../protocol/frozen/names.ts";
+import type { RunHeaders } from "../../../../runs/format/run.ts";
+import { present } from "../../../../protocol/frozen/present.ts";
+import type { ResultOut } from "../../../../protocol/http/responses.ts";
+import { isHidden, parseKey } from "../../../../protocol/large-values.ts";
 import {
   isOver,
   lastOp,
@@ -16,26 +16,26 @@ import {
   opAhead,
   step,
   type Scope,
-} from "../../../../sdk/interpreter/for-code.js";
-import type { Awaiting, StepContext } from "../../../../sdk/workflow/context.js";
-import type { Instance, OwnContext } from "../../../../sdk/workflow/replay/instance.js";
-import { loopDone, runLoop } from "../../../../sdk/workflow/operations/loop.js";
-import { keyOfStep } from "../../../../sdk/workflow/operations/message-keys.js";
-import { hostedSteps } from "../../../../sdk/workflow/steps/sources.js";
-import { causedBy, causesOf } from "../../../../sdk/workflow/replay/thrown.js";
-import { Failure, isSlctError } from "../../../../sdk/values/errors.js";
-import { isKeptReference } from "../../../../sdk/values/stored/json.js";
-import { storedHeaders } from "../../../../sdk/values/start.js";
-import { Arguments } from "./arguments.js";
-import type { Order } from "./attempts.js";
-import { wrongName, type Branch, type Branches, type Operation } from "./branches.js";
-import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.js";
-import { bugAt, failureOf, wireErrorOf } from "../protocol/errors.js";
-import { drop, interrupt, refuse } from "./interruptions.js";
-import { beginItem, finishItem, finishMap, openMap } from "./maps.js";
-import type { WorkerAnswer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "../protocol/messages.js";
-import { startOf } from "./starts.js";
-import { fromWire } from "../protocol/values.js";
+} from "../../../../sdk/interpreter/for-code.ts";
+import type { Awaiting, StepContext } from "../../../../sdk/workflow/context.ts";
+import type { Instance, OwnContext } from "../../../../sdk/workflow/replay/instance.ts";
+import { loopDone, runLoop } from "../../../../sdk/workflow/operations/loop.ts";
+import { keyOfStep } from "../../../../sdk/workflow/operations/message-keys.ts";
+import { hostedSteps } from "../../../../sdk/workflow/steps/sources.ts";
+import { causedBy, causesOf } from "../../../../sdk/workflow/replay/thrown.ts";
+import { Failure, isSlctError } from "../../../../sdk/values/errors.ts";
+import { isKeptReference } from "../../../../sdk/values/stored/json.ts";
+import { storedHeaders } from "../../../../sdk/values/start.ts";
+import { Arguments } from "./arguments.ts";
+import type { Order } from "./attempts.ts";
+import { wrongName, type Branch, type Branches, type Operation } from "./branches.ts";
+import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.ts";
+import { bugAt, failureOf, wireErrorOf } from "../protocol/errors.ts";
+import { drop, interrupt, refuse } from "./interruptions.ts";
+import { beginItem, finishItem, finishMap, openMap } from "./maps.ts";
+import type { WorkerAnswer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "../protocol/messages.ts";
+import { startOf } from "./starts.ts";
+import { fromWire } from "../protocol/values.ts";
 
 /** The execution, as its commands see it. */
 export interface Outside {

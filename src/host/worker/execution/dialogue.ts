@@ -5,9 +5,9 @@
  * worker's code is in a wrong state. In a replay, a new execution then gets the turns so far, and the replay continues without
  * guesses. Later the turns so far are not kept, so the caller must replay the run.
  */
-import type { Link } from "../session/link.js";
-import type { Command } from "../protocol/messages.js";
-import { wrong } from "../protocol/schemas.js";
+import type { Link } from "../session/link.ts";
+import type { Command } from "../protocol/messages.ts";
+import { wrong } from "../protocol/schemas.ts";
 
 /** A list of events, as JSON. */
 type Turn = string;

@@ -1,17 +1,17 @@
 /**
  * Writes the events of a run, and guesses those that it has still to give. A guess is right only if it is the same text.
  */
-import { caseOps } from "../../../../protocol/http/case-ops.js";
-import { isOperation, readEntry, type WaitEntry } from "../../../../runs/format/format.js";
-import { resultOwner } from "../../../../protocol/frozen/names.js";
-import { isInboxOf, isPromiseOf, isReceiptChannel, requestNameIn } from "../../../../protocol/names.js";
-import { parseLabel } from "../../../../runs/format/operation.js";
-import { placeName, type JournalEntry, type StoredSignal } from "../../../../runs/format/run.js";
-import { clockAfter, drawingEpoch, type Run } from "../../../../sdk/interpreter/for-code.js";
-import { readError } from "../../../../sdk/values/errors.js";
-import { shelvedIn } from "../../../../sdk/values/stored/shelf.js";
-import { wireErrorOf } from "../protocol/errors.js";
-import type { WorkerAnswer, Event } from "../protocol/messages.js";
+import { caseOps } from "../../../../protocol/http/case-ops.ts";
+import { isOperation, readEntry, type WaitEntry } from "../../../../runs/format/format.ts";
+import { resultOwner } from "../../../../protocol/frozen/names.ts";
+import { isInboxOf, isPromiseOf, isReceiptChannel, requestNameIn } from "../../../../protocol/names.ts";
+import { parseLabel } from "../../../../runs/format/operation.ts";
+import { placeName, type JournalEntry, type StoredSignal } from "../../../../runs/format/run.ts";
+import { clockAfter, drawingEpoch, type Run } from "../../../../sdk/interpreter/for-code.ts";
+import { readError } from "../../../../sdk/values/errors.ts";
+import { shelvedIn } from "../../../../sdk/values/stored/shelf.ts";
+import { wireErrorOf } from "../protocol/errors.ts";
+import type { WorkerAnswer, Event } from "../protocol/messages.ts";
 
 export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;

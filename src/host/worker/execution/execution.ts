@@ -1,7 +1,7 @@
 /**
  * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
  */
-import { present } from "../../../../protocol/frozen/present.js";
+import { present } from "../../../../protocol/frozen/present.ts";
 import {
   arrivedEntries,
   brokenBy,
@@ -11,24 +11,24 @@ import {
   passedBy,
   readClock,
   useEpoch,
-} from "../../../../sdk/interpreter/for-code.js";
-import type { StepContext } from "../../../../sdk/workflow/context.js";
-import { withOrigin } from "../../../../sdk/workflow/guard/sites.js";
-import type { Instance, OwnContext, RemoteCode } from "../../../../sdk/workflow/replay/instance.js";
-import { isSlctError, SlctError, writeError } from "../../../../sdk/values/errors.js";
-import type { Attempts } from "./attempts.js";
-import { Branches, type Branch } from "./branches.js";
-import { Commands } from "./commands.js";
-import { Dialogue, type Numbers } from "./dialogue.js";
-import { wireErrorOf } from "../protocol/errors.js";
-import { guessedTurns, isUnaccepted, textOf } from "./events.js";
-import type { Journals } from "../session/journals.js";
-import type { Link } from "../session/link.js";
-import type { Command, Event } from "../protocol/messages.js";
-import { toWire, withOwnValue } from "../protocol/values.js";
-import { shelvedIn, smallLengthMax } from "../../../../sdk/values/stored/shelf.js";
-import { hasPassingResult, tooLarge, weightOf } from "../session/weight.js";
-import { secret } from "../../../../runs/format/random.js";
+} from "../../../../sdk/interpreter/for-code.ts";
+import type { StepContext } from "../../../../sdk/workflow/context.ts";
+import { withOrigin } from "../../../../sdk/workflow/guard/sites.ts";
+import type { Instance, OwnContext, RemoteCode } from "../../../../sdk/workflow/replay/instance.ts";
+import { isSlctError, SlctError, writeError } from "../../../../sdk/values/errors.ts";
+import type { Attempts } from "./attempts.ts";
+import { Branches, type Branch } from "./branches.ts";
+import { Commands } from "./commands.ts";
+import { Dialogue, type Numbers } from "./dialogue.ts";
+import { wireErrorOf } from "../protocol/errors.ts";
+import { guessedTurns, isUnaccepted, textOf } from "./events.ts";
+import type { Journals } from "../session/journals.ts";
+import type { Link } from "../session/link.ts";
+import type { Command, Event } from "../protocol/messages.ts";
+import { toWire, withOwnValue } from "../protocol/values.ts";
+import { shelvedIn, smallLengthMax } from "../../../../sdk/values/stored/shelf.ts";
+import { hasPassingResult, tooLarge, weightOf } from "../session/weight.ts";
+import { secret } from "../../../../runs/format/random.ts";
 
 /** What the executions of a session share. */
 export interface Surroundings {

@@ -14,14 +14,14 @@ import {
   type Open,
   type OpenStep,
   type Run,
-} from "../../../../sdk/interpreter/for-code.js";
-import { isInboxOf } from "../../../../protocol/names.js";
-import { exchangeIn } from "../../../../runs/rules/rewind/values.js";
-import type { Instance } from "../../../../sdk/workflow/replay/instance.js";
-import { causedBy } from "../../../../sdk/workflow/replay/thrown.js";
-import { Failure, SlctError } from "../../../../sdk/values/errors.js";
-import type { Operation } from "./branches.js";
-import { bugAt } from "../protocol/errors.js";
+} from "../../../../sdk/interpreter/for-code.ts";
+import { isInboxOf } from "../../../../protocol/names.ts";
+import { exchangeIn } from "../../../../runs/rules/rewind/values.ts";
+import type { Instance } from "../../../../sdk/workflow/replay/instance.ts";
+import { causedBy } from "../../../../sdk/workflow/replay/thrown.ts";
+import { Failure, SlctError } from "../../../../sdk/values/errors.ts";
+import type { Operation } from "./branches.ts";
+import { bugAt } from "../protocol/errors.ts";
 
 interface Interruption {
   /** The entry of the timer that has led to this. A retry must repeat it, or the code would interrupt again at once. */

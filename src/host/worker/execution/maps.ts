@@ -1,7 +1,7 @@
 /**
  * Maps whose items the worker starts by itself, so that an item needs no further request. The host keeps their counts.
  */
-import { readAs } from "../../../../runs/format/format.js";
+import { readAs } from "../../../../runs/format/format.ts";
 import {
   beginMap,
   endMap,
@@ -11,13 +11,13 @@ import {
   newScope,
   opAhead,
   type OpenMap,
-} from "../../../../sdk/interpreter/for-code.js";
-import type { Instance } from "../../../../sdk/workflow/replay/instance.js";
-import { checkedItems } from "../../../../sdk/workflow/operations/map.js";
-import { haveSameKey } from "../../../../runs/format/repairs/key-owners.js";
-import { wrongName, type Branch, type Branches } from "./branches.js";
-import type { NewOperation } from "../protocol/messages.js";
-import { lastingWeightOf } from "../session/weight.js";
+} from "../../../../sdk/interpreter/for-code.ts";
+import type { Instance } from "../../../../sdk/workflow/replay/instance.ts";
+import { checkedItems } from "../../../../sdk/workflow/operations/map.ts";
+import { haveSameKey } from "../../../../runs/format/repairs/key-owners.ts";
+import { wrongName, type Branch, type Branches } from "./branches.ts";
+import type { NewOperation } from "../protocol/messages.ts";
+import { lastingWeightOf } from "../session/weight.ts";
 
 /** A replay takes the concurrency from the journal. @throws RangeError */
 export function openMap(

@@ -1,13 +1,13 @@
 /**
  * What a `call` or a `spawn` starts, as the arguments of `p`.
  */
-import { activity } from "../../../../sdk/library/activity.js";
-import type { SpawnOptions } from "../../../../sdk/workflow/context.js";
-import type { AnyDefinition } from "../../../../sdk/workflow/definition.js";
-import type { Instance } from "../../../../sdk/workflow/replay/instance.js";
-import type { DefinitionRef } from "../../../../sdk/values/reference.js";
-import { refOf } from "../../../../sdk/values/start.js";
-import type { Start } from "../protocol/messages.js";
+import { activity } from "../../../../sdk/library/activity.ts";
+import type { SpawnOptions } from "../../../../sdk/workflow/context.ts";
+import type { AnyDefinition } from "../../../../sdk/workflow/definition.ts";
+import type { Instance } from "../../../../sdk/workflow/replay/instance.ts";
+import type { DefinitionRef } from "../../../../sdk/values/reference.ts";
+import { refOf } from "../../../../sdk/values/start.ts";
+import type { Start } from "../protocol/messages.ts";
 
 type Ref = DefinitionRef<unknown, unknown>;
 

@@ -1,14 +1,14 @@
 /**
  * Errors between the SDK and the messages of a session.
  */
-import { present } from "../../../../protocol/frozen/present.js";
-import { bugReason } from "../../../../runs/format/pauses.js";
-import type { WrittenError } from "../../../../runs/format/run.js";
-import { shortened } from "../../../../runs/format/values/shorten.js";
-import { errorOut } from "../../../../runs/views/summary.js";
-import { causesMax, traceIn, traceLines, withBoundedTrace } from "../../../../runs/format/values/trace.js";
-import { readError, remoteError, SlctError, writeError, type Failure } from "../../../../sdk/values/errors.js";
-import type { WireError } from "./messages.js";
+import { present } from "../../../../protocol/frozen/present.ts";
+import { bugReason } from "../../../../runs/format/pauses.ts";
+import type { WrittenError } from "../../../../runs/format/run.ts";
+import { shortened } from "../../../../runs/format/values/shorten.ts";
+import { errorOut } from "../../../../runs/views/summary.ts";
+import { causesMax, traceIn, traceLines, withBoundedTrace } from "../../../../runs/format/values/trace.ts";
+import { readError, remoteError, SlctError, writeError, type Failure } from "../../../../sdk/values/errors.ts";
+import type { WireError } from "./messages.ts";
 
 /** Characters of a message. The rest is cut, as for the errors of activities. */
 const messageLengthMax = 16 * 1024;

@@ -1,16 +1,16 @@
 /**
  * The messages of a session, as types. docs/api/sessions.md explains them, and schemas.ts checks those of the worker.
  */
-import type { Json } from "../../../../protocol/http/responses.js";
-import type { Quirk, RunHeaders } from "../../../../runs/format/run.js";
-import type { ErrorOut } from "../../../../protocol/http/runs.js";
-import type { ActivityOptions } from "../../../../sdk/library/activity.js";
-import type { ScheduleOptions } from "../../../../sdk/library/schedules/plan.js";
-import type { BatchOptions, DebounceOptions } from "../../../../sdk/library/windows.js";
-import type { SpawnOptions, StepOptions } from "../../../../sdk/workflow/context.js";
-import type { StepLimits } from "../../../../sdk/workflow/steps/limits.js";
-import type { Level } from "../../../../sdk/workflow/log.js";
-import type { CheckReport } from "../../../../sdk/worker/check/report.js";
+import type { Json } from "../../../../protocol/http/responses.ts";
+import type { Quirk, RunHeaders } from "../../../../runs/format/run.ts";
+import type { ErrorOut } from "../../../../protocol/http/runs.ts";
+import type { ActivityOptions } from "../../../../sdk/library/activity.ts";
+import type { ScheduleOptions } from "../../../../sdk/library/schedules/plan.ts";
+import type { BatchOptions, DebounceOptions } from "../../../../sdk/library/windows.ts";
+import type { SpawnOptions, StepOptions } from "../../../../sdk/workflow/context.ts";
+import type { StepLimits } from "../../../../sdk/workflow/steps/limits.ts";
+import type { Level } from "../../../../sdk/workflow/log.ts";
+import type { CheckReport } from "../../../../sdk/worker/check/report.ts";
 
 export interface WireError extends ErrorOut {
   readonly MaybeDone?: boolean;

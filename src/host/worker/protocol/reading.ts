@@ -5,10 +5,10 @@
  * attempt. Only a message that the host cannot assign to a question ends the session.
  */
 import { Ajv, type ErrorObject, type SchemaObject, type ValidateFunction } from "ajv";
-import { parseExactly } from "../../../../protocol/forms.js";
-import { shortened } from "../../../../runs/format/values/shorten.js";
-import type { Command, Hello, Refused, WorkerMessage } from "./messages.js";
-import { command, envelope, errorSchema, hello, levelsMax, message, name, wrong } from "./schemas.js";
+import { parseExactly } from "../../../../protocol/forms.ts";
+import { shortened } from "../../../../runs/format/values/shorten.ts";
+import type { Command, Hello, Refused, WorkerMessage } from "./messages.ts";
+import { command, envelope, errorSchema, hello, levelsMax, message, name, wrong } from "./schemas.ts";
 
 /** Tells what is wrong with a part of a body, if anything is. It removes the fields that are null. */
 type Check = (given: unknown) => string | undefined;

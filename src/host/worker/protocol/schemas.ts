@@ -2,8 +2,8 @@
  * The schemas of what a worker sends. reading.ts checks each body with them, and docs/api/sessions.md lists them.
  */
 import type { SchemaObject } from "ajv";
-import { SlctError } from "../../../../sdk/values/errors.js";
-import type { Command, WorkerMessage } from "./messages.js";
+import { SlctError } from "../../../../sdk/values/errors.ts";
+import type { Command, WorkerMessage } from "./messages.ts";
 
 type Fields = Readonly<Record<string, SchemaObject>>;
 

@@ -4,8 +4,8 @@
  * The compiler keeps their fields equal to those of the types in messages.ts.
  */
 import type { SchemaObject } from "ajv";
-import type { WorkerAnswer, HostMessage, RunStart, TaskOrder } from "./messages.js";
-import { count, error, flag, listOf, ms, name, object, oneOf, record, text, texts, union } from "./schemas.js";
+import type { WorkerAnswer, HostMessage, RunStart, TaskOrder } from "./messages.ts";
+import { count, error, flag, listOf, ms, name, object, oneOf, record, text, texts, union } from "./schemas.ts";
 
 type FieldsOf<T> = Record<Exclude<keyof T, "Is">, SchemaObject>;
 type Kind = HostMessage["Is"];

@@ -4,9 +4,9 @@
  * The host passes a reference on without reading the store, so a large value costs it no memory. The worker transfers it.
  * It passes an encoded value on in the same way, because only the worker has the codec.
  */
-import type { Json } from "../../../../protocol/http/responses.js";
-import { fromStored, passing, toStored } from "../../../../sdk/values/stored/json.js";
-import type { Command } from "./messages.js";
+import type { Json } from "../../../../protocol/http/responses.ts";
+import { fromStored, passing, toStored } from "../../../../sdk/values/stored/json.ts";
+import type { Command } from "./messages.ts";
 
 /** The values of these commands are the user's. Those of others, such as the headers, have a fixed shape. */
 const withValue: ReadonlySet<string> = new Set(

@@ -1,9 +1,9 @@
 /**
  * How a session reaches the cluster. It always uses the token of its worker, so a host has no rights of its own.
  */
-import { createClient, type Client } from "../../../../sdk/client.js";
-import type { Clock } from "../../../../sdk/client/clock.js";
-import { workerHeader } from "../../../../sdk/client/http/request.js";
+import { createClient, type Client } from "../../../../sdk/client.ts";
+import type { Clock } from "../../../../sdk/client/clock.ts";
+import { workerHeader } from "../../../../sdk/client/http/request.ts";
 
 export interface Caller {
   /** The name of the worker, decoded from its header `Slct-Worker`. */

@@ -4,14 +4,14 @@
  * A stored run can be larger than the heap: a worker in TypeScript, or a host with more memory, may have written it. So each page
  * counts as it arrives, and only one large journal is read at a time.
  */
-import type { Json } from "../../../../protocol/http/responses.js";
-import type { Client } from "../../../../sdk/client.js";
-import { accessOf, type Access } from "../../../../sdk/client/runs/access.js";
-import { onJournalPage, readJournal, type JournalOptions } from "../../../../sdk/client/states/states.js";
-import { lengthOf } from "../../../../sdk/interpreter/for-worker.js";
-import { heldLengthMax } from "../../../../sdk/values/stored/shelf.js";
-import type { JournalEntry } from "../../../../runs/format/run.js";
-import { hasPassingResult, lastingWeightOf, tooLarge, weightOf } from "./weight.js";
+import type { Json } from "../../../../protocol/http/responses.ts";
+import type { Client } from "../../../../sdk/client.ts";
+import { accessOf, type Access } from "../../../../sdk/client/runs/access.ts";
+import { onJournalPage, readJournal, type JournalOptions } from "../../../../sdk/client/states/states.ts";
+import { lengthOf } from "../../../../sdk/interpreter/for-worker.ts";
+import { heldLengthMax } from "../../../../sdk/values/stored/shelf.ts";
+import type { JournalEntry } from "../../../../runs/format/run.ts";
+import { hasPassingResult, lastingWeightOf, tooLarge, weightOf } from "./weight.ts";
 
 /** Journals that are read at the same time. */
 const readsMax = 8;

@@ -1,9 +1,9 @@
 /**
  * The connection to one worker: writes lines to it, pairs its answers with their questions, and notices when it is silent.
  */
-import { SlctError } from "../../../../sdk/values/errors.js";
-import type { HostMessage, Refused, WorkerMessage } from "../protocol/messages.js";
-import { wrong } from "../protocol/schemas.js";
+import { SlctError } from "../../../../sdk/values/errors.ts";
+import type { HostMessage, Refused, WorkerMessage } from "../protocol/messages.ts";
+import { wrong } from "../protocol/schemas.ts";
 
 /** The response of a session. */
 export interface Outlet {

@@ -1,9 +1,9 @@
 /**
  * Tells a worker what only its host knows: the results of polls and attempts, and the stored ends of its runs.
  */
-import type { Observer } from "../../../../sdk/worker/telemetry/reports.js";
-import { wireErrorOf } from "../protocol/errors.js";
-import type { Report } from "../protocol/messages.js";
+import type { Observer } from "../../../../sdk/worker/telemetry/reports.ts";
+import { wireErrorOf } from "../protocol/errors.ts";
+import type { Report } from "../protocol/messages.ts";
 
 export interface ReportOptions {
   /** The kinds of report that the worker has asked for. */

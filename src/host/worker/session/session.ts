@@ -3,19 +3,19 @@
  *
  * After its end it sends nothing to the cluster, not even a release, because another host may continue its runs.
  */
-import { present } from "../../../../protocol/frozen/present.js";
-import type { AnyDefinition } from "../../../../sdk/workflow/definition.js";
-import { isSlctError, SlctError, writeError } from "../../../../sdk/values/errors.js";
-import { check } from "../../../../sdk/worker/check/check.js";
-import { Attempts } from "../execution/attempts.js";
-import type { Caller, Connect, Connection } from "./connect.js";
-import { definitionsOf } from "../definitions.js";
-import type { Numbers } from "../execution/dialogue.js";
-import type { Execution, Surroundings } from "../execution/execution.js";
-import { Journals } from "./journals.js";
-import { Link, type Outlet } from "./link.js";
-import type { Hello, Refused, WorkerMessage } from "../protocol/messages.js";
-import { prepare, type Serving, type ServingOptions } from "./serving.js";
+import { present } from "../../../../protocol/frozen/present.ts";
+import type { AnyDefinition } from "../../../../sdk/workflow/definition.ts";
+import { isSlctError, SlctError, writeError } from "../../../../sdk/values/errors.ts";
+import { check } from "../../../../sdk/worker/check/check.ts";
+import { Attempts } from "../execution/attempts.ts";
+import type { Caller, Connect, Connection } from "./connect.ts";
+import { definitionsOf } from "../definitions.ts";
+import type { Numbers } from "../execution/dialogue.ts";
+import type { Execution, Surroundings } from "../execution/execution.ts";
+import { Journals } from "./journals.ts";
+import { Link, type Outlet } from "./link.ts";
+import type { Hello, Refused, WorkerMessage } from "../protocol/messages.ts";
+import { prepare, type Serving, type ServingOptions } from "./serving.ts";
 
 export interface End {
   readonly code: string;

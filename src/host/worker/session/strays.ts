@@ -4,9 +4,9 @@
  * In a list of leases, a stray looks like a run whose response is on its way to this host. If the host used both, the second
  * delivery would abort the steps of the first one, and they would execute again. So each lease counts only once.
  */
-import type { LeasesOut, StateOut } from "../../../../protocol/http/responses.js";
-import type { SessionRequests } from "../../../../sdk/worker/requests.js";
-import type { Lease } from "./takeover.js";
+import type { LeasesOut, StateOut } from "../../../../protocol/http/responses.ts";
+import type { SessionRequests } from "../../../../sdk/worker/requests.ts";
+import type { Lease } from "./takeover.ts";
 
 type Held = Pick<StateOut, "ID" | "Lock">;
 

@@ -3,16 +3,16 @@
  *
  * That host may be alive, or a write of it may be on its way. So each run gets a new lock, which refuses such writes.
  */
-import type { LeasesOut, StateOut } from "../../../../protocol/http/responses.js";
-import { died, idempotencyKey } from "../../../../runs/format/attempts.js";
-import { errorOf, isRunData } from "../../../../runs/format/format.js";
-import { workOf } from "../../../../runs/format/repairs/key-owners.js";
-import { afterMessages } from "../../../../runs/format/random.js";
-import { prefixOf } from "../../../../protocol/names.js";
-import { pageMax } from "../../../../protocol/http/paths.js";
-import { returnedIn, type JournalEntry, type StoredData } from "../../../../runs/format/run.js";
-import type { CallOptions, Client } from "../../../../sdk/client.js";
-import { attemptId, restoreIn } from "../execution/attempts.js";
+import type { LeasesOut, StateOut } from "../../../../protocol/http/responses.ts";
+import { died, idempotencyKey } from "../../../../runs/format/attempts.ts";
+import { errorOf, isRunData } from "../../../../runs/format/format.ts";
+import { workOf } from "../../../../runs/format/repairs/key-owners.ts";
+import { afterMessages } from "../../../../runs/format/random.ts";
+import { prefixOf } from "../../../../protocol/names.ts";
+import { pageMax } from "../../../../protocol/http/paths.ts";
+import { returnedIn, type JournalEntry, type StoredData } from "../../../../runs/format/run.ts";
+import type { CallOptions, Client } from "../../../../sdk/client.ts";
+import { attemptId, restoreIn } from "../execution/attempts.ts";
 
 export type Lease = LeasesOut["Leases"][number];
 

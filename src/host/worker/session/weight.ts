@@ -1,10 +1,10 @@
 /**
  * What a value counts for in the memory of a host. Its length is not enough: parsed, each `{},` takes twenty times as much.
  */
-import type { JournalEntry } from "../../../../runs/format/run.js";
-import { lengthOf } from "../../../../sdk/interpreter/for-worker.js";
-import { SlctError } from "../../../../sdk/values/errors.js";
-import { hasResult, smallLengthMax } from "../../../../sdk/values/stored/shelf.js";
+import type { JournalEntry } from "../../../../runs/format/run.ts";
+import { lengthOf } from "../../../../sdk/interpreter/for-worker.ts";
+import { SlctError } from "../../../../sdk/values/errors.ts";
+import { hasResult, smallLengthMax } from "../../../../sdk/values/stored/shelf.ts";
 
 const brace = 0x7b;
 const bracket = 0x5b;

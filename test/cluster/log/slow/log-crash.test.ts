@@ -3,7 +3,7 @@
  * unacknowledged one completely or not at all, and it takes new entries.
  */
 import { describe, expect, test } from "vitest";
-import { MemoryFiles } from "../memory-files.js";
+import { MemoryFiles } from "../memory-files.ts";
 import {
   applied,
   emptyModel,
@@ -13,9 +13,9 @@ import {
   runCompactions,
   runScript,
   type Model,
-} from "../log-script.js";
-import { Random } from "../../../../tools/random.js";
-import { crashesAt } from "../tearing.js";
+} from "../log-script.ts";
+import { Random } from "../../../../tools/random.ts";
+import { crashesAt } from "../tearing.ts";
 
 interface Image {
   readonly name: string;

@@ -4,8 +4,8 @@
  * Failures?").
  */
 import { expect, test } from "vitest";
-import { MemoryFiles, type Step } from "../memory-files.js";
-import { openLog, runCompactions, runScript } from "../log-script.js";
+import { MemoryFiles, type Step } from "../memory-files.ts";
+import { openLog, runCompactions, runScript } from "../log-script.ts";
 
 /** What the disk holds where a write failed. */
 interface Stale {

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeFrame } from "../../../../cluster/peers/frame-decoder.js";
-import { FrameParser } from "../../../../cluster/peers/frame-parser.js";
-import { entryBytesMax } from "../../../../cluster/codec.js";
-import { encodeFrame, frameBytesMax } from "../../../../cluster/peers/frame-encoder.js";
-import { FrameError } from "../../../../cluster/peers/msgpack-reader.js";
-import { anyFrame } from "../any-frame.js";
-import type { Frame } from "../../../../cluster/links.js";
+import { decodeFrame } from "../../../../cluster/peers/frame-decoder.ts";
+import { FrameParser } from "../../../../cluster/peers/frame-parser.ts";
+import { entryBytesMax } from "../../../../cluster/codec.ts";
+import { encodeFrame, frameBytesMax } from "../../../../cluster/peers/frame-encoder.ts";
+import { FrameError } from "../../../../cluster/peers/msgpack-reader.ts";
+import { anyFrame } from "../any-frame.ts";
+import type { Frame } from "../../../../cluster/links.ts";
 
 const bytesOf = (frame: Frame) => Buffer.concat(encodeFrame(frame).pieces);
 /**

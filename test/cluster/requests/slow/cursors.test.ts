@@ -2,10 +2,10 @@
  * A list by time passes over the rows of other prefixes. Its cursors tell none of their names, and lose no state.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { systemTime } from "../../../../cluster/environment.js";
-import { scanMax } from "../../../../cluster/requests/scan.js";
-import { MemoryNode } from "../../../../src/testing/memory-node.js";
-import { pad } from "../../../../select/keys.js";
+import { systemTime } from "../../../../cluster/environment.ts";
+import { scanMax } from "../../../../cluster/requests/scan.ts";
+import { MemoryNode } from "../../../../src/testing/memory-node.ts";
+import { pad } from "../../../../select/keys.ts";
 
 const firstMs = 1_700_000_000_000;
 let nowMs = firstMs;

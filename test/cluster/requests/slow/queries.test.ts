@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { listChans, listStates, readChan, readState, type Readable } from "../../../../cluster/requests/queries.js";
-import type { Command } from "../../../../select/command.js";
-import { Engine } from "../../engine.js";
-import type { Store } from "../../../../cluster/storage.js";
+import { listChans, listStates, readChan, readState, type Readable } from "../../../../cluster/requests/queries.ts";
+import type { Command } from "../../../../select/command.ts";
+import { Engine } from "../../engine.ts";
+import type { Store } from "../../../../cluster/storage.ts";
 
 function open() {
   const engine = new Engine();

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { keys } from "../../../../select/keys.js";
-import { open, startMs } from "../timers-fixture.js";
+import { keys } from "../../../../select/keys.ts";
+import { open, startMs } from "../timers-fixture.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate", "Date"], now: startMs });

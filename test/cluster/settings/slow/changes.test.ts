@@ -4,11 +4,11 @@ import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { openMemory } from "../../../../cluster/object-store/memory.js";
-import { openObjectStore } from "../../../../cluster/object-store/open.js";
-import type { RestartingNode } from "../../../../cluster/restarting-node.js";
-import { parseKey, type Key } from "../../../../protocol/large-values.js";
-import { minuteMs, ValuesSite } from "../../values/site.js";
+import { openMemory } from "../../../../cluster/object-store/memory.ts";
+import { openObjectStore } from "../../../../cluster/object-store/open.ts";
+import type { RestartingNode } from "../../../../cluster/restarting-node.ts";
+import { parseKey, type Key } from "../../../../protocol/large-values.ts";
+import { minuteMs, ValuesSite } from "../../values/site.ts";
 
 const { signal } = new AbortController();
 const content = Buffer.from("123");

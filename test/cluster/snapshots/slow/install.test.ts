@@ -7,14 +7,14 @@ import { mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promi
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { SegmentLog } from "../../../../cluster/log/segment-log.js";
-import { LevelIncoming } from "../../../../cluster/snapshots/incoming.js";
-import { installSteps, intendedInstall, intendInstall } from "../../../../cluster/snapshots/install.js";
-import { StorageError } from "../../../../cluster/disk/storage-error.js";
-import { openStore, reportDamage } from "../../../../cluster/snapshots/open-store.js";
-import { encodeRecord, StateHash } from "../../../../cluster/store/record.js";
-import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
-import { entriesOf } from "../../../contract/log-reader.js";
+import { SegmentLog } from "../../../../cluster/log/segment-log.ts";
+import { LevelIncoming } from "../../../../cluster/snapshots/incoming.ts";
+import { installSteps, intendedInstall, intendInstall } from "../../../../cluster/snapshots/install.ts";
+import { StorageError } from "../../../../cluster/disk/storage-error.ts";
+import { openStore, reportDamage } from "../../../../cluster/snapshots/open-store.ts";
+import { encodeRecord, StateHash } from "../../../../cluster/store/record.ts";
+import { copyAsCrashed } from "../../../../tools/sim/crash-copy.ts";
+import { entriesOf } from "../../../contract/log-reader.ts";
 
 let root: string;
 beforeEach(async () => {

@@ -2,8 +2,8 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { Overlay } from "../../../../cluster/store/overlay.js";
-import { keys } from "../../../../select/keys.js";
+import { Overlay } from "../../../../cluster/store/overlay.ts";
+import { keys } from "../../../../select/keys.ts";
 
 function heapBytes(): number {
   setFlagsFromString("--expose-gc");

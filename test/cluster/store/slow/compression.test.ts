@@ -5,10 +5,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { checkRecord, decodeRecord, encodeRecord, StateHash } from "../../../../cluster/store/record.js";
-import { keys } from "../../../../select/keys.js";
-import { Random } from "../../../../tools/random.js";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { checkRecord, decodeRecord, encodeRecord, StateHash } from "../../../../cluster/store/record.ts";
+import { keys } from "../../../../select/keys.ts";
+import { Random } from "../../../../tools/random.ts";
 
 const random = new Random(1);
 const hex = (length: number) => Buffer.from(Buffer.from(random.bytes(length / 2)).toString("hex"));

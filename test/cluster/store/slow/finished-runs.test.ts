@@ -3,15 +3,15 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { countStates } from "../../../../cluster/requests/search.js";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { Db } from "../../../../cluster/store/level/level.js";
-import { ValueReader } from "../../../../cluster/store/value-files/reader.js";
-import { keys } from "../../../../select/keys.js";
-import { Machine } from "../../../../select/machine.js";
-import { fillStore } from "../../../../tools/bench/full/fill.js";
-import { recordTape, tapeRuns } from "../../../../tools/bench/full/tape.js";
-import type { Run } from "../../../../tools/bench/workflows/workloads.js";
+import { countStates } from "../../../../cluster/requests/search.ts";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { Db } from "../../../../cluster/store/level/level.ts";
+import { ValueReader } from "../../../../cluster/store/value-files/reader.ts";
+import { keys } from "../../../../select/keys.ts";
+import { Machine } from "../../../../select/machine.ts";
+import { fillStore } from "../../../../tools/bench/full/fill.ts";
+import { recordTape, tapeRuns } from "../../../../tools/bench/full/tape.ts";
+import type { Run } from "../../../../tools/bench/workflows/workloads.ts";
 
 type Start = (programs: Parameters<Run>[0]) => Promise<unknown>;
 

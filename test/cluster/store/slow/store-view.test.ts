@@ -5,9 +5,9 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { decodeRecord, StateHash } from "../../../../cluster/store/record.js";
-import type { ReadView } from "../../../../cluster/storage.js";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { decodeRecord, StateHash } from "../../../../cluster/store/record.ts";
+import type { ReadView } from "../../../../cluster/storage.ts";
 
 let root: string;
 const errors: unknown[] = [];

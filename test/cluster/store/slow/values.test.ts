@@ -5,19 +5,19 @@ import { appendFile, mkdtemp, readdir, readFile, rm, stat, truncate, unlink, wri
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { LevelRecords } from "../../../../cluster/store/level-records.js";
+import { LevelRecords } from "../../../../cluster/store/level-records.ts";
 import {
   decodeRecord,
   encodeBytesHead,
   encodeRecord,
   largeBytes,
   StateHash,
-} from "../../../../cluster/store/record.js";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import type { StorageError } from "../../../../cluster/disk/storage-error.js";
-import { frameBytes, frameHead } from "../../../../cluster/store/value-files/reader.js";
-import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
-import { Random } from "../../../../tools/random.js";
+} from "../../../../cluster/store/record.ts";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import type { StorageError } from "../../../../cluster/disk/storage-error.ts";
+import { frameBytes, frameHead } from "../../../../cluster/store/value-files/reader.ts";
+import { copyAsCrashed } from "../../../../tools/sim/crash-copy.ts";
+import { Random } from "../../../../tools/random.ts";
 
 const fileBytes = 32 * 1024;
 

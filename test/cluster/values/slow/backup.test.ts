@@ -6,16 +6,16 @@ import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { isCertain, readContents } from "../../../../cluster/backup/offline/contents.js";
-import { BackupFolder } from "../../../../cluster/backup/folder.js";
-import type { BackupKey } from "../../../../cluster/backup/seal.js";
-import { parsePeerKeys } from "../../../../cluster/peers/keys.js";
-import { copiesSource } from "../../../../cluster/values/copies.js";
-import { openMemory } from "../../../../cluster/object-store/memory.js";
-import { openObjectStore } from "../../../../cluster/object-store/open.js";
-import { keyText, parseKey, type Key } from "../../../../protocol/large-values.js";
-import type { Start } from "../../backup/site.js";
-import { minuteMs, ValuesSite } from "../site.js";
+import { isCertain, readContents } from "../../../../cluster/backup/offline/contents.ts";
+import { BackupFolder } from "../../../../cluster/backup/folder.ts";
+import type { BackupKey } from "../../../../cluster/backup/seal.ts";
+import { parsePeerKeys } from "../../../../cluster/peers/keys.ts";
+import { copiesSource } from "../../../../cluster/values/copies.ts";
+import { openMemory } from "../../../../cluster/object-store/memory.ts";
+import { openObjectStore } from "../../../../cluster/object-store/open.ts";
+import { keyText, parseKey, type Key } from "../../../../protocol/large-values.ts";
+import type { Start } from "../../backup/site.ts";
+import { minuteMs, ValuesSite } from "../site.ts";
 
 const { signal } = new AbortController();
 

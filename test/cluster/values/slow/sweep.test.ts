@@ -3,10 +3,10 @@
  */
 import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { expect, test } from "vitest";
-import { decodeNote, encodeNote } from "../../../../cluster/values/note.js";
-import { StoreError } from "../../../../cluster/object-store/store.js";
-import { flipBit } from "../../backup/site.js";
-import { keepMs, minuteMs, ValuesSite } from "../site.js";
+import { decodeNote, encodeNote } from "../../../../cluster/values/note.ts";
+import { StoreError } from "../../../../cluster/object-store/store.ts";
+import { flipBit } from "../../backup/site.ts";
+import { keepMs, minuteMs, ValuesSite } from "../site.ts";
 
 test("a value goes when it has been unnamed in every sweep for the whole time", async () => {
   const site = await ValuesSite.begin();

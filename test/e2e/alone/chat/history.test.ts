@@ -9,12 +9,12 @@ import { APICallError, tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { activityTool, chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
-import { createClient, encrypted, type ClientOptions } from "../../../../sdk/client.js";
-import { worker, workflow, type WorkerOptions } from "../../../../sdk/sdk.js";
-import { call, finish, say, streamOf, type Part } from "../../../sdk/ai/script.js";
-import { ProcessCluster, waitFor } from "../../harness.js";
-import { approvalOf, openPage, partsOf } from "../../chat/open-page.js";
+import { activityTool, chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.ts";
+import { createClient, encrypted, type ClientOptions } from "../../../../sdk/client.ts";
+import { worker, workflow, type WorkerOptions } from "../../../../sdk/sdk.ts";
+import { call, finish, say, streamOf, type Part } from "../../../sdk/ai/script.ts";
+import { ProcessCluster, waitFor } from "../../harness.ts";
+import { approvalOf, openPage, partsOf } from "../../chat/open-page.ts";
 
 const values = mkdtempSync(join(tmpdir(), "slct-values-"));
 let plain: ProcessCluster;

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { builtFile, projectDir } from "../../../../src/cli/local/project.js";
-import { runIn } from "../../../deploy/installed.js";
+import { builtFile, projectDir } from "../../../../src/cli/local/project.ts";
+import { runIn } from "../../../deploy/installed.ts";
 
 test("the build removes the output of a source file that was deleted", async () => {
   const orphans = ["js", "d.ts"].map((ending) => builtFile(`sdk/client/orphan.${ending}`));

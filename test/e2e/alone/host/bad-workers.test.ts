@@ -7,9 +7,9 @@ import { readFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ask, byEvent, RawWorker, type Line, type RawOptions } from "../../../host/raw-worker.js";
-import { waitFor } from "../../harness.js";
-import { expectDoubled, loggedEnds, Machine, metric, startRun, type Running } from "../../host/nodes.js";
+import { ask, byEvent, RawWorker, type Line, type RawOptions } from "../../../host/raw-worker.ts";
+import { waitFor } from "../../harness.ts";
+import { expectDoubled, loggedEnds, Machine, metric, startRun, type Running } from "../../host/nodes.ts";
 
 const mebibyte = 2 ** 20;
 const sessionsMax = 40;

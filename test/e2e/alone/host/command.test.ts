@@ -2,9 +2,9 @@
  * The flags and the refusals of `slct host`. Its sessions: tokens.test.ts.
  */
 import { afterAll, expect, test } from "vitest";
-import { freeRun } from "../../../../src/cli/local/free-ports.js";
-import { ask, RawWorker } from "../../../host/raw-worker.js";
-import { Machine } from "../../host/nodes.js";
+import { freeRun } from "../../../../src/cli/local/free-ports.ts";
+import { ask, RawWorker } from "../../../host/raw-worker.ts";
+import { Machine } from "../../host/nodes.ts";
 
 const machine = new Machine();
 afterAll(() => machine.close());

@@ -5,9 +5,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
-import { ask, RawWorker } from "../../../host/raw-worker.js";
-import { waitFor } from "../../harness.js";
-import { expectDoubled, loggedEnds, Machine, metric } from "../../host/nodes.js";
+import { ask, RawWorker } from "../../../host/raw-worker.ts";
+import { waitFor } from "../../harness.ts";
+import { expectDoubled, loggedEnds, Machine, metric } from "../../host/nodes.ts";
 
 const machine = new Machine();
 afterAll(() => machine.close());

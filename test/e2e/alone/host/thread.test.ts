@@ -6,8 +6,8 @@ import { promisify } from "node:util";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
-import { HostThread } from "../../../../src/host/thread.js";
-import { waitFor } from "../../harness.js";
+import { HostThread } from "../../../../src/host/thread.ts";
+import { waitFor } from "../../harness.ts";
 
 const limits = { memoryBytes: 64 * 2 ** 20, sessionsMax: 1, bodyBytesMax: 1000 };
 

@@ -5,11 +5,11 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { hashOf } from "../../../../api/access/tokens.js";
-import { ask, byEvent, RawWorker, type Line } from "../../../host/raw-worker.js";
-import { needs } from "../../../needs.js";
-import { waitFor } from "../../harness.js";
-import { expectDoubled, loggedEnds, Machine, metric, startRun, type Running } from "../../host/nodes.js";
+import { hashOf } from "../../../../api/access/tokens.ts";
+import { ask, byEvent, RawWorker, type Line } from "../../../host/raw-worker.ts";
+import { needs } from "../../../needs.ts";
+import { waitFor } from "../../harness.ts";
+import { expectDoubled, loggedEnds, Machine, metric, startRun, type Running } from "../../host/nodes.ts";
 
 const hasOpenssl = needs("openssl");
 const machine = new Machine();

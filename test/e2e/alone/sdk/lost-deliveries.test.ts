@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { createServer, request, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { workflow, worker } from "../../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../../harness.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { workflow, worker } from "../../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../../harness.ts";
 
 let cluster: ProcessCluster;
 beforeAll(async () => {

@@ -5,14 +5,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { storeContract } from "../../../contract/store.js";
-import { viewContract } from "../../../contract/view.js";
-import { Random } from "../../../../tools/random.js";
-import { SimStore, type StoreHost } from "../../../../tools/sim/cluster/store.js";
-import { StoredRecords } from "../../../../tools/sim/cluster/stored-records.js";
-import { compareKeys } from "../../../../select/keys.js";
-import { MapView } from "../../../../select/view.js";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { storeContract } from "../../../contract/store.ts";
+import { viewContract } from "../../../contract/view.ts";
+import { Random } from "../../../../tools/random.ts";
+import { SimStore, type StoreHost } from "../../../../tools/sim/cluster/store.ts";
+import { StoredRecords } from "../../../../tools/sim/cluster/stored-records.ts";
+import { compareKeys } from "../../../../select/keys.ts";
+import { MapView } from "../../../../select/view.ts";
 
 let root: string;
 beforeEach(async () => {

@@ -4,10 +4,10 @@ import { createServer as createHttpServer, type IncomingMessage } from "node:htt
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { pipeline } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { projectDir } from "../../../../src/cli/local/project.js";
-import { until, watchedServer } from "../../../api/connection-fixture.js";
-import { start } from "../../embedded/folders.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { projectDir } from "../../../../src/cli/local/project.ts";
+import { until, watchedServer } from "../../../api/connection-fixture.ts";
+import { start } from "../../embedded/folders.ts";
 
 async function urlOf(server: Server): Promise<string> {
   onTestFinished(() => void server.close());

@@ -4,7 +4,7 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Agent, fetch } from "undici";
 import { expect, onTestFinished, test } from "vitest";
-import { Transport, type Call, type TransportOptions } from "../../../../sdk/client/http/transport.js";
+import { Transport, type Call, type TransportOptions } from "../../../../sdk/client/http/transport.ts";
 
 /** A status for all requests, or what to do with each. */
 type Behaviour = number | ((path: string, res: ServerResponse) => unknown);

@@ -6,11 +6,11 @@
 import { appendFileSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isAlive, ProcessCluster, waitFor } from "../../../e2e/harness.js";
-import { agreedHash } from "../../../e2e/replicas.js";
-import { withDisksOf, fileOf, withSmallDisk } from "../../../e2e/disk/small-disk.js";
-import { gauge } from "../../../e2e/vitals.js";
-import { needs } from "../../../needs.js";
+import { isAlive, ProcessCluster, waitFor } from "../../../e2e/harness.ts";
+import { agreedHash } from "../../../e2e/replicas.ts";
+import { withDisksOf, fileOf, withSmallDisk } from "../../../e2e/disk/small-disk.ts";
+import { gauge } from "../../../e2e/vitals.ts";
+import { needs } from "../../../needs.ts";
 
 const mebibyte = 1024 * 1024;
 /** The free space is low below a tenth of this, and critical below a twentieth. */

@@ -6,8 +6,8 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { needs } from "../../../needs.js";
-import { withSmallDisk } from "../../../e2e/disk/small-disk.js";
+import { needs } from "../../../needs.ts";
+import { withSmallDisk } from "../../../e2e/disk/small-disk.ts";
 
 const dir = realpathSync(mkdtempSync(join(tmpdir(), "slct-folder-")));
 afterAll(() => rmSync(dir, { recursive: true }));

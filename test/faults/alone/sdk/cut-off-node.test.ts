@@ -7,12 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { workflow, worker } from "../../../../sdk/sdk.js";
-import { ChaosCluster } from "../../../../tools/chaos/cluster.js";
-import { ProxyNetwork } from "../../../../tools/chaos/network/proxy-network.js";
-import { Random } from "../../../../tools/random.js";
-import { waitFor } from "../../../e2e/harness.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { workflow, worker } from "../../../../sdk/sdk.ts";
+import { ChaosCluster } from "../../../../tools/chaos/cluster.ts";
+import { ProxyNetwork } from "../../../../tools/chaos/network/proxy-network.ts";
+import { Random } from "../../../../tools/random.ts";
+import { waitFor } from "../../../e2e/harness.ts";
 
 const network = new ProxyNetwork(new Random(1));
 let cluster: ChaosCluster;

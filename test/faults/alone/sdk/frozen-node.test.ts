@@ -1,9 +1,9 @@
 /** A node that is frozen keeps its connections open. Clients and workers that wait there go on at another node. */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { workflow, worker } from "../../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
-import { gauge } from "../../../e2e/vitals.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { workflow, worker } from "../../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.ts";
+import { gauge } from "../../../e2e/vitals.ts";
 
 let cluster: ProcessCluster;
 beforeAll(async () => {

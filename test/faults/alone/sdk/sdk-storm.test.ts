@@ -14,12 +14,12 @@ import {
   type Failure,
   type DefinitionRef,
   type StateOut,
-} from "../../../../sdk/client.js";
-import { Random } from "../../../../runs/format/random.js";
-import { flows } from "../../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
-import { Outside } from "../../../../tools/outside.js";
-import * as storm from "../../../../tools/chaos/storm-workflows.js";
+} from "../../../../sdk/client.ts";
+import { Random } from "../../../../runs/format/random.ts";
+import { flows } from "../../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.ts";
+import { Outside } from "../../../../tools/outside.ts";
+import * as storm from "../../../../tools/chaos/storm-workflows.ts";
 
 const program = join(import.meta.dirname, "../../../../dist/test/e2e/sdk/storm-worker.js");
 const seed = "5709".padStart(32, "0");

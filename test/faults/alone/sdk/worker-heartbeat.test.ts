@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { workflow, worker } from "../../../../sdk/sdk.js";
-import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
-import { gauge } from "../../../e2e/vitals.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { workflow, worker } from "../../../../sdk/sdk.ts";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.ts";
+import { gauge } from "../../../e2e/vitals.ts";
 
 let cluster: ProcessCluster;
 beforeAll(async () => {

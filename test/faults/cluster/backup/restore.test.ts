@@ -2,13 +2,13 @@
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findBackup } from "../../../../cluster/backup/find.js";
-import type { StateMark } from "../../../../cluster/links.js";
-import { openObjectStore } from "../../../../cluster/object-store/open.js";
-import { newestVersion, oldestVersion } from "../../../../protocol/frozen/versions.js";
-import { randomOf } from "../../../raft/node.js";
-import { addressOf } from "../../../cluster/local-member.js";
-import { flipBit, Site } from "../../../cluster/backup/site.js";
+import { findBackup } from "../../../../cluster/backup/find.ts";
+import type { StateMark } from "../../../../cluster/links.ts";
+import { openObjectStore } from "../../../../cluster/object-store/open.ts";
+import { newestVersion, oldestVersion } from "../../../../protocol/frozen/versions.ts";
+import { randomOf } from "../../../raft/node.ts";
+import { addressOf } from "../../../cluster/local-member.ts";
+import { flipBit, Site } from "../../../cluster/backup/site.ts";
 
 const markOf = ({ index, hash }: StateMark) => ({ index, hash });
 

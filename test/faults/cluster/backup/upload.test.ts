@@ -3,10 +3,10 @@ import { randomBytes } from "node:crypto";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { expect, test } from "vitest";
-import type { StateMark } from "../../../../cluster/links.js";
-import { parsePeerKeys } from "../../../../cluster/peers/keys.js";
-import { StoreError } from "../../../../cluster/object-store/store.js";
-import { flipBit, Site } from "../../../cluster/backup/site.js";
+import type { StateMark } from "../../../../cluster/links.ts";
+import { parsePeerKeys } from "../../../../cluster/peers/keys.ts";
+import { StoreError } from "../../../../cluster/object-store/store.ts";
+import { flipBit, Site } from "../../../cluster/backup/site.ts";
 
 const dayMs = 86_400_000;
 const markOf = ({ index, hash }: StateMark) => ({ index, hash });

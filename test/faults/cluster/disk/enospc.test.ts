@@ -7,11 +7,11 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { SegmentLog } from "../../../../cluster/log/segment-log.js";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { builtFile } from "../../../../src/cli/local/project.js";
-import { run } from "../../../cluster/disk/child.js";
-import { needs } from "../../../needs.js";
+import { SegmentLog } from "../../../../cluster/log/segment-log.ts";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { builtFile } from "../../../../src/cli/local/project.ts";
+import { run } from "../../../cluster/disk/child.ts";
+import { needs } from "../../../needs.ts";
 
 const mebibyte = 1024 * 1024;
 const program = builtFile("test/cluster/disk/program.js");

@@ -5,11 +5,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { SegmentLog } from "../../../../cluster/log/segment-log.js";
-import { builtFile } from "../../../../src/cli/local/project.js";
-import { run, type Ended } from "../../../cluster/disk/child.js";
-import { Random } from "../../../../tools/random.js";
-import { needs } from "../../../needs.js";
+import { SegmentLog } from "../../../../cluster/log/segment-log.ts";
+import { builtFile } from "../../../../src/cli/local/project.ts";
+import { run, type Ended } from "../../../cluster/disk/child.ts";
+import { Random } from "../../../../tools/random.ts";
+import { needs } from "../../../needs.ts";
 
 const program = builtFile("test/cluster/disk/program.js");
 let dir: string;

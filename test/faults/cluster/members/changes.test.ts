@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { SlctError } from "../../../../protocol/errors.js";
-import { addressOf, openMember, type LocalNode } from "../../../cluster/local-member.js";
-import { Network } from "../../../cluster/network.js";
-import type { MembershipRequest } from "../../../../cluster/links.js";
+import type { SlctError } from "../../../../protocol/errors.ts";
+import { addressOf, openMember, type LocalNode } from "../../../cluster/local-member.ts";
+import { Network } from "../../../cluster/network.ts";
+import type { MembershipRequest } from "../../../../cluster/links.ts";
 
 let root = "";
 let network = new Network();

@@ -4,7 +4,7 @@
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ids, SnapshotCluster } from "../../../cluster/snapshots/snapshot-cluster.js";
+import { ids, SnapshotCluster } from "../../../cluster/snapshots/snapshot-cluster.ts";
 
 let cluster: SnapshotCluster;
 beforeEach(async () => {

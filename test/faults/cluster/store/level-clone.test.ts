@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Level } from "level";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { cloneLevel } from "../../../../cluster/store/level/clone.js";
-import { Manifest } from "../../../../cluster/store/level/manifest.js";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { decodeRecord } from "../../../../cluster/store/record.js";
-import { Random } from "../../../../tools/random.js";
-import { needs } from "../../../needs.js";
+import { cloneLevel } from "../../../../cluster/store/level/clone.ts";
+import { Manifest } from "../../../../cluster/store/level/manifest.ts";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { decodeRecord } from "../../../../cluster/store/record.ts";
+import { Random } from "../../../../tools/random.ts";
+import { needs } from "../../../needs.ts";
 
 const memory = "/dev/shm";
 const hasMemory = needs(memory);

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Level } from "level";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { checkLevelFiles } from "../../../../cluster/store/level/check.js";
-import { Manifest } from "../../../../cluster/store/level/manifest.js";
-import { Random } from "../../../../tools/random.js";
+import { checkLevelFiles } from "../../../../cluster/store/level/check.ts";
+import { Manifest } from "../../../../cluster/store/level/manifest.ts";
+import { Random } from "../../../../tools/random.ts";
 
 let dir: string;
 beforeEach(async () => {

@@ -6,9 +6,9 @@ import { mkdtemp, readdir, readFile, rm, stat, truncate, unlink, writeFile } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
-import { Random } from "../../../../tools/random.js";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { copyAsCrashed } from "../../../../tools/sim/crash-copy.ts";
+import { Random } from "../../../../tools/random.ts";
 
 type Model = ReadonlyMap<string, Buffer>;
 

@@ -5,11 +5,11 @@ import { mkdtemp, readdir, readFile, rm, symlink, unlink, writeFile } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { readErrorOf, storageErrorOf } from "../../../../cluster/disk/storage-error.js";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { valueFileName, ValueReader } from "../../../../cluster/store/value-files/reader.js";
-import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
-import { needs } from "../../../needs.js";
+import { readErrorOf, storageErrorOf } from "../../../../cluster/disk/storage-error.ts";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { valueFileName, ValueReader } from "../../../../cluster/store/value-files/reader.ts";
+import { copyAsCrashed } from "../../../../tools/sim/crash-copy.ts";
+import { needs } from "../../../needs.ts";
 
 let root: string;
 beforeEach(async () => {

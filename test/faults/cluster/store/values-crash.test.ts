@@ -5,13 +5,13 @@ import { appendFile, mkdtemp, readdir, readFile, rm, stat, writeFile } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { makeDirectory } from "../../../../cluster/disk/directory.js";
-import { armFailpoints, type Site } from "../../../../cluster/failpoint.js";
-import { LevelRecords } from "../../../../cluster/store/level-records.js";
-import { appliedKey, encodeRecord, StateHash } from "../../../../cluster/store/record.js";
-import { LevelStore } from "../../../../cluster/store/level-store.js";
-import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
-import { Random } from "../../../../tools/random.js";
+import { makeDirectory } from "../../../../cluster/disk/directory.ts";
+import { armFailpoints, type Site } from "../../../../cluster/failpoint.ts";
+import { LevelRecords } from "../../../../cluster/store/level-records.ts";
+import { appliedKey, encodeRecord, StateHash } from "../../../../cluster/store/record.ts";
+import { LevelStore } from "../../../../cluster/store/level-store.ts";
+import { copyAsCrashed } from "../../../../tools/sim/crash-copy.ts";
+import { Random } from "../../../../tools/random.ts";
 
 const MiB = 1024 * 1024;
 

@@ -2,8 +2,8 @@
  * Messages to objects while workers die: their IDs, their order, those that cannot be stored, and calls that deadlock.
  */
 import { expect, test } from "vitest";
-import { object, workflow, type ObjectContext } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../src/testing/testing.js";
+import { object, workflow, type ObjectContext } from "../../../../sdk/sdk.ts";
+import { explore, type TestCluster } from "../../../../src/testing/testing.ts";
 
 const handlers = {
   add: (o: ObjectContext<string[]>, text: string) => o.state.push(text),

@@ -2,8 +2,8 @@
  * Runs that do thousands of things at once: more than one commit takes, and more than a state has selects.
  */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, object, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, until, useTestCluster } from "../../../sdk/cluster-fixture.js";
+import { activity, Failure, object, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, until, useTestCluster } from "../../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { runAll } from "../../../e2e/console.js";
-import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
-import { shellVariables } from "../../../e2e/cli/command.js";
-import { needs } from "../../../needs.js";
+import { runAll } from "../../../e2e/console.ts";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.ts";
+import { shellVariables } from "../../../e2e/cli/command.ts";
+import { needs } from "../../../needs.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 const env = { ...shellVariables(dir), TERM: "xterm-256color" };

@@ -4,11 +4,11 @@
 import { join } from "node:path";
 import { EventSource } from "eventsource";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freeRun } from "../../../../src/cli/local/free-ports.js";
-import { clients } from "../../clients/clients.js";
-import { ProcessCluster } from "../../../e2e/harness.js";
-import { proxies, startProxy, type Proxy } from "../../clients/proxies.js";
-import { needs } from "../../../needs.js";
+import { freeRun } from "../../../../src/cli/local/free-ports.ts";
+import { clients } from "../../clients/clients.ts";
+import { ProcessCluster } from "../../../e2e/harness.ts";
+import { proxies, startProxy, type Proxy } from "../../clients/proxies.ts";
+import { needs } from "../../../needs.ts";
 
 // One error names all tools that are missing.
 needs(...proxies, ...clients.flatMap((client) => client.needs ?? []));

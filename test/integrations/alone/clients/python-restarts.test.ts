@@ -4,12 +4,12 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { freeRun } from "../../../../src/cli/local/free-ports.js";
-import { needs } from "../../../needs.js";
-import { Stage } from "../../../stories/stage.js";
-import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
-import { startProxy } from "../../clients/proxies.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { freeRun } from "../../../../src/cli/local/free-ports.ts";
+import { needs } from "../../../needs.ts";
+import { Stage } from "../../../stories/stage.ts";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.ts";
+import { startProxy } from "../../clients/proxies.ts";
 
 const tags = Array.from({ length: 50 }, (_, n) => `run-${n}`);
 

@@ -3,14 +3,14 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { createClient } from "../../../../sdk/client.js";
-import { freeRun } from "../../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../../src/cli/local/node-process.js";
-import { projectDir } from "../../../../src/cli/local/project.js";
-import { proxies, startProxy } from "../../clients/proxies.js";
-import { waitFor } from "../../../e2e/harness.js";
-import { needs } from "../../../needs.js";
-import { background, run, scratch, shipped, withHttps } from "../../../deploy/files.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { freeRun } from "../../../../src/cli/local/free-ports.ts";
+import { mainFile } from "../../../../src/cli/local/node-process.ts";
+import { projectDir } from "../../../../src/cli/local/project.ts";
+import { proxies, startProxy } from "../../clients/proxies.ts";
+import { waitFor } from "../../../e2e/harness.ts";
+import { needs } from "../../../needs.ts";
+import { background, run, scratch, shipped, withHttps } from "../../../deploy/files.ts";
 
 const [program = "", ...healthCheck] = JSON.parse(/^ {2}CMD (.+)$/m.exec(shipped("Dockerfile"))?.[1] ?? "") as string[];
 

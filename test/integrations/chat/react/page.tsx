@@ -6,7 +6,7 @@ import { useChat, type UseChatHelpers } from "@ai-sdk/react";
 import { getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai";
 import { memo, StrictMode, useRef } from "react";
 import { createRoot } from "react-dom/client";
-import { DurableChatTransport } from "../../../../sdk/ai/chat.js";
+import { DurableChatTransport } from "../../../../sdk/ai/chat.ts";
 
 type Decide = UseChatHelpers<UIMessage>["addToolApprovalResponse"];
 

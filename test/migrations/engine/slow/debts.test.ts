@@ -2,17 +2,17 @@
  * A run of 0.4.0 was cancelled, and its refund has failed. That release has armed its removal, like that of any other run.
  */
 import { afterEach, beforeAll, describe, expect, test, vi } from "vitest";
-import { Timers } from "../../../../cluster/requests/deadlines/timers.js";
-import { VersionedMachine } from "../../../../migrations/machine.js";
-import { frozenVersion } from "../../../../migrations/version.js";
-import { newestVersion } from "../../../../protocol/frozen/versions.js";
-import type { Command, Entry } from "../../../../select/command.js";
-import { keys } from "../../../../select/keys.js";
-import { readState } from "../../../../cluster/requests/queries.js";
-import type { Meta, State } from "../../../../select/types.js";
-import { MapView } from "../../../../select/view.js";
-import { needs } from "../../../needs.js";
-import { entriesOf, storeOf } from "../logs.js";
+import { Timers } from "../../../../cluster/requests/deadlines/timers.ts";
+import { VersionedMachine } from "../../../../migrations/machine.ts";
+import { frozenVersion } from "../../../../migrations/version.ts";
+import { newestVersion } from "../../../../protocol/frozen/versions.ts";
+import type { Command, Entry } from "../../../../select/command.ts";
+import { keys } from "../../../../select/keys.ts";
+import { readState } from "../../../../cluster/requests/queries.ts";
+import type { Meta, State } from "../../../../select/types.ts";
+import { MapView } from "../../../../select/view.ts";
+import { needs } from "../../../needs.ts";
+import { entriesOf, storeOf } from "../logs.ts";
 
 const owing = "booking/owing";
 const retentionMs = 60_000;

@@ -1,10 +1,10 @@
 /** Workers up to 0.3.0 enforce limits with gates and permits. The API refuses those, and lets all other requests pass. */
 import { describe, expect, test } from "vitest";
-import { refuseGates } from "../../../../migrations/gates.js";
-import type { Command } from "../../../../select/command.js";
-import { TokenFixture } from "../../../api/token-fixture.js";
-import { needs } from "../../../needs.js";
-import { entriesOf } from "../logs.js";
+import { refuseGates } from "../../../../migrations/gates.ts";
+import type { Command } from "../../../../select/command.ts";
+import { TokenFixture } from "../../../api/token-fixture.ts";
+import { needs } from "../../../needs.ts";
+import { entriesOf } from "../logs.ts";
 
 function isRefused(command: Command): boolean {
   if (command.kind === "group") return command.commands.some(isRefused);

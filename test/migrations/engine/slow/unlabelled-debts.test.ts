@@ -3,18 +3,18 @@
  * next to 16 others.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Timers } from "../../../../cluster/requests/deadlines/timers.js";
-import { VersionedMachine } from "../../../../migrations/machine.js";
-import { frozenVersion } from "../../../../migrations/version.js";
-import { newestVersion } from "../../../../protocol/frozen/versions.js";
-import { labelsMax } from "../../../../protocol/labels.js";
-import type { Command } from "../../../../select/command.js";
-import { keys } from "../../../../select/keys.js";
-import { dataOf } from "../../../../select/states/data.js";
-import type { Meta, State } from "../../../../select/types.js";
-import { MapView } from "../../../../select/view.js";
-import { readFixture, type Moment, type Release } from "../../runs/fixtures.js";
-import { storeOf } from "../logs.js";
+import { Timers } from "../../../../cluster/requests/deadlines/timers.ts";
+import { VersionedMachine } from "../../../../migrations/machine.ts";
+import { frozenVersion } from "../../../../migrations/version.ts";
+import { newestVersion } from "../../../../protocol/frozen/versions.ts";
+import { labelsMax } from "../../../../protocol/labels.ts";
+import type { Command } from "../../../../select/command.ts";
+import { keys } from "../../../../select/keys.ts";
+import { dataOf } from "../../../../select/states/data.ts";
+import type { Meta, State } from "../../../../select/types.ts";
+import { MapView } from "../../../../select/view.ts";
+import { readFixture, type Moment, type Release } from "../../runs/fixtures.ts";
+import { storeOf } from "../logs.ts";
 
 const id = "main/1";
 const storyName = "a failed compensation";

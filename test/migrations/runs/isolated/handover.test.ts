@@ -1,8 +1,8 @@
 /** During a deployment, workers of the previous release and of today take turns at a run, with one commit each. */
 import { describe, test } from "vitest";
-import { ownSdk, play, type Sdk } from "../../../sdk/takeover/relay.js";
-import { stories } from "../../../sdk/takeover/stories.js";
-import { recordedStories } from "../stories.js";
+import { ownSdk, play, type Sdk } from "../../../sdk/takeover/relay.ts";
+import { stories } from "../../../sdk/takeover/stories.ts";
+import { recordedStories } from "../stories.ts";
 
 const previous = (await import(new URL("../../previous/sdk.js", import.meta.url).href)) as Sdk;
 const shared = Object.entries(recordedStories).filter(([name, story]) => name in stories || story.isHandedOver);

@@ -1,8 +1,8 @@
 /** A worker of 0.5.0 has paused or failed a run. Today's repairs continue it, and set work aside only by force. */
 import { beforeEach, expect, test } from "vitest";
-import type { RunContext } from "../../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../../../sdk/cluster-fixture.js";
-import { releases } from "../../sdks.js";
+import type { RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../../../sdk/cluster-fixture.ts";
+import { releases } from "../../sdks.ts";
 
 useTestCluster();
 

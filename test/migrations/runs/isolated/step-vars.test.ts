@@ -1,8 +1,8 @@
 /** A step of 0.5.0 could change the variables. Its run continues with these changes, and with those of its later steps. */
 import { describe, expect, test } from "vitest";
-import type { RunContext } from "../../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../../../sdk/cluster-fixture.js";
-import { releases } from "../../sdks.js";
+import type { RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../../../sdk/cluster-fixture.ts";
+import { releases } from "../../sdks.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** What a worker of 0.5.0 has recorded replays as it was. The checks of workflow code begin behind it. */
 import { expect, test } from "vitest";
-import { check, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../../../sdk/cluster-fixture.js";
-import { releases } from "../../sdks.js";
+import { check, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../../../sdk/cluster-fixture.ts";
+import { releases } from "../../sdks.ts";
 
 useTestCluster();
 

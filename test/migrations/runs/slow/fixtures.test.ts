@@ -1,11 +1,11 @@
 /** Today's worker finishes the runs that each release has left at any moment, and repeats no finished step. */
 import { describe, expect, test } from "vitest";
-import { newestVersion } from "../../../../protocol/frozen/versions.js";
-import type { MemoryNode } from "../../../../src/testing/memory-node.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
-import { Stage, type Story } from "../../../sdk/takeover/relay.js";
-import { clusterVersions, readFixture, type Moment, type Release } from "../fixtures.js";
-import { recordedStories } from "../stories.js";
+import { newestVersion } from "../../../../protocol/frozen/versions.ts";
+import type { MemoryNode } from "../../../../src/testing/memory-node.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
+import { Stage, type Story } from "../../../sdk/takeover/relay.ts";
+import { clusterVersions, readFixture, type Moment, type Release } from "../fixtures.ts";
+import { recordedStories } from "../stories.ts";
 
 async function finish(story: Story, { nowMs, index, records, world }: Moment): Promise<void> {
   const cluster = createTestCluster();

@@ -1,9 +1,9 @@
 /** Runs in the layouts with `spent` and `sources` continue. With `RECORD=1`, today's worker writes their fixture first. */
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import type { MemoryNode } from "../../../../src/testing/memory-node.js";
-import { createTestCluster, type TestCluster } from "../../../../src/testing/testing.js";
-import { readFixture, writeFixture, type Moment } from "../fixtures.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import type { MemoryNode } from "../../../../src/testing/memory-node.ts";
+import { createTestCluster, type TestCluster } from "../../../../src/testing/testing.ts";
+import { readFixture, writeFixture, type Moment } from "../fixtures.ts";
 
 interface Outside {
   readonly isMended: boolean;

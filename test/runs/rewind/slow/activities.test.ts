@@ -1,8 +1,8 @@
 /** A rewind keeps the idempotency key and the token of an activity whose start stays. */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, type ActivityOptions, type SpawnOptions } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { activity, Failure, implement, type ActivityOptions, type SpawnOptions } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** What a repair does about the channels and values that the repeated part of a run has used. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, otherwise, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, repair, useStage, type Code } from "../stage.js";
+import { encrypted, Failure, otherwise, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** What a rewind does with children. ../../repeated-children.test.ts has their idempotency keys. */
 import { describe, expect, test } from "vitest";
-import { activity, encrypted, implement, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, until } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { activity, encrypted, implement, object, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, until } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,9 +1,9 @@
 /** The work of a compensation is finished once, whatever repair follows it. */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { flow, flows, flowWorkflows, step as flowStep, type StepContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { activity, Failure, implement, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { flow, flows, flowWorkflows, step as flowStep, type StepContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** What a rewind does with the runs that its journal does not show, and with the signals from and to its children. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { encrypted, Failure, typed, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,7 +1,7 @@
 /** The retry of a run that has thrown because the timer of its select has fired. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../../sdk/cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../../sdk/cluster-fixture.ts";
 
 useTestCluster();
 

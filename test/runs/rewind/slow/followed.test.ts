@@ -1,8 +1,8 @@
 /** Work that the code has asked for only because of a failure is named, and is set aside only if the user accepts that. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A run does not continue on work that a run of its family has compensated, and does not repeat what its fork has done. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, until } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, until } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** What a fork shares with its original, and what the later repairs of both make of that. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.ts";
 
 useStage();
 

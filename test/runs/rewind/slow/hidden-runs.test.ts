@@ -1,8 +1,8 @@
 /** A repair finds the open runs and the debts below it, even if no journal names the runs in between. */
 import { describe, expect, test } from "vitest";
-import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
+import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

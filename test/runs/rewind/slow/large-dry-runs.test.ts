@@ -1,7 +1,7 @@
 /** A dry run counts all work that gets a new key, however large the tree is. */
 import { expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { begin, client, effect, fragile, id, useStage, type Code } from "../stage.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { begin, client, effect, fragile, id, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** An operator settles work that has begun after the timeout of its run. */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { did, id, useStage, type Code } from "../stage.js";
+import { activity, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { did, id, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A forced resume sets aside what changed code does not fit, as a retry does with the work after a failure. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** What those learn who have the ID of a promise, when a repair or a fork has left it behind. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
-import { begin, client, effect, id, outputOf, useStage, type Code } from "../stage.js";
+import { encrypted } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, effect, id, outputOf, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,9 +1,9 @@
 /** A retry continues the failed runs below a run, so the retention keeps them as long as that run. */
 import { expect, test } from "vitest";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { workflow } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, repair, useStage, type Code } from "../stage.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

@@ -1,8 +1,8 @@
 /** A child with an ID from the code does not run again, so a repair must not silently rely on its refunded charge. */
 import { describe, expect, test } from "vitest";
-import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { quietWorker } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
+import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

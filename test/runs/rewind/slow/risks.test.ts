@@ -1,10 +1,10 @@
 /** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
 import { EventEmitter, once } from "node:events";
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
-import { pass, startWorker } from "../../fixture.js";
-import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../../sdk/cluster-fixture.ts";
+import { pass, startWorker } from "../../fixture.ts";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.ts";
 
 useStage();
 

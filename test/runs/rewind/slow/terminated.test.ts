@@ -1,8 +1,8 @@
 /** A termination leaves open whether a step with one attempt has had its effect, so a retry asks for a decision. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, until } from "../../../sdk/cluster-fixture.js";
-import { begin, client, did, effect, id, outputOf, outside, repair, useStage } from "../stage.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, until } from "../../../sdk/cluster-fixture.ts";
+import { begin, client, did, effect, id, outputOf, outside, repair, useStage } from "../stage.ts";
 
 useStage();
 

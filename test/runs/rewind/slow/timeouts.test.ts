@@ -1,8 +1,8 @@
 /** A run times out before it has repeated the work of its reset. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
-import { did, effect, id, useStage } from "../stage.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.ts";
+import { did, effect, id, useStage } from "../stage.ts";
 
 useStage();
 

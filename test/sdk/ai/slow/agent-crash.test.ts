@@ -4,11 +4,11 @@ import { tool, type UIMessageChunk } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { activityTool, runAgent, stepOf } from "../../../../sdk/ai.js";
-import { activity, implement, workflow, type Interceptor } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../src/testing/testing.js";
-import { chunksOf, partsOf } from "../fixture.js";
-import { call, say, scripted } from "../script.js";
+import { activityTool, runAgent, stepOf } from "../../../../sdk/ai.ts";
+import { activity, implement, workflow, type Interceptor } from "../../../../sdk/sdk.ts";
+import { explore, type TestCluster } from "../../../../src/testing/testing.ts";
+import { chunksOf, partsOf } from "../fixture.ts";
+import { call, say, scripted } from "../script.ts";
 
 const script = scripted(
   [...say("Let me ", "look."), call("a", "lookup"), call("b", "scan")],

@@ -4,14 +4,14 @@ import { Output, tool, type ModelMessage, type ToolSet, type UIMessageChunk } fr
 import { MockLanguageModelV4 } from "ai/test";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { tokensOf } from "../../../../runs/views/timeline-tokens.js";
-import { activityTool, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
-import type { Json } from "../../../../sdk/client.js";
-import { activity, Failure, implement } from "../../../../sdk/sdk.js";
-import { readFacts } from "../../../../src/cli/why/facts.js";
-import { whyText } from "../../../../src/cli/why/text.js";
-import { partsOf, started, inboxFor, withoutSuffixes } from "../fixture.js";
-import { call, finish, say, scripted, streamOf, type Part } from "../script.js";
+import { tokensOf } from "../../../../runs/views/timeline-tokens.ts";
+import { activityTool, runAgent, type AgentOptions } from "../../../../sdk/ai.ts";
+import type { Json } from "../../../../sdk/client.ts";
+import { activity, Failure, implement } from "../../../../sdk/sdk.ts";
+import { readFacts } from "../../../../src/cli/why/facts.ts";
+import { whyText } from "../../../../src/cli/why/text.ts";
+import { partsOf, started, inboxFor, withoutSuffixes } from "../fixture.ts";
+import { call, finish, say, scripted, streamOf, type Part } from "../script.ts";
 
 const inputSchema = z.object({ n: z.number().optional() });
 const doing = (execute: () => unknown) => tool({ inputSchema, execute });

@@ -3,14 +3,14 @@ import { isToolUIPart, tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
-import { withoutCode } from "../../../../sdk/ai/chat/progress.js";
-import type { Client } from "../../../../sdk/client.js";
-import { workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
-import { openPage, partsOf, type Chat } from "../../../e2e/chat/open-page.js";
-import { inboxFor } from "../fixture.js";
-import { call, finish, say, streamOf, type Part } from "../script.js";
+import { chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.ts";
+import { withoutCode } from "../../../../sdk/ai/chat/progress.ts";
+import type { Client } from "../../../../sdk/client.ts";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
+import { openPage, partsOf, type Chat } from "../../../e2e/chat/open-page.ts";
+import { inboxFor } from "../fixture.ts";
+import { call, finish, say, streamOf, type Part } from "../script.ts";
 
 const toolApproval = { refund: "user-approval" } as const;
 /** The page reads in real time, and the default of one second is too short for a busy machine. */

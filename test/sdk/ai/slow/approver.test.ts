@@ -3,12 +3,12 @@ import { tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { chatHandler, runAgent } from "../../../../sdk/ai.js";
-import { createClient, worker, workflow } from "../../../../sdk/sdk.js";
-import { TokenFixture } from "../../../api/token-fixture.js";
-import { openPage } from "../../../e2e/chat/open-page.js";
-import { chunksOf, inboxFor } from "../fixture.js";
-import { call, finish, streamOf } from "../script.js";
+import { chatHandler, runAgent } from "../../../../sdk/ai.ts";
+import { createClient, worker, workflow } from "../../../../sdk/sdk.ts";
+import { TokenFixture } from "../../../api/token-fixture.ts";
+import { openPage } from "../../../e2e/chat/open-page.ts";
+import { chunksOf, inboxFor } from "../fixture.ts";
+import { call, finish, streamOf } from "../script.ts";
 
 const api = new TokenFixture();
 

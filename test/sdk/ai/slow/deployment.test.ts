@@ -2,10 +2,10 @@
 import { tool, type ToolSet } from "ai";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { activityTool, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
-import { activity, implement } from "../../../../sdk/sdk.js";
-import { started } from "../fixture.js";
-import { call, say, scripted } from "../script.js";
+import { activityTool, runAgent, type AgentOptions } from "../../../../sdk/ai.ts";
+import { activity, implement } from "../../../../sdk/sdk.ts";
+import { started } from "../fixture.ts";
+import { call, say, scripted } from "../script.ts";
 
 const inputSchema = z.object({});
 const [scan, scanSoon] = [

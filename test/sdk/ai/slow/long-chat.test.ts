@@ -1,11 +1,11 @@
 /** What a long chat and a long prompt cost. The tests print the figures of docs/internals/benchmarks.md. */
 import type { ModelMessage } from "ai";
 import { expect, onTestFinished, test } from "vitest";
-import type { PatchBody } from "../../../../protocol/http/requests.js";
-import { runAgent } from "../../../../sdk/ai.js";
-import { typed, workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
-import { say, scripted } from "../script.js";
+import type { PatchBody } from "../../../../protocol/http/requests.ts";
+import { runAgent } from "../../../../sdk/ai.ts";
+import { typed, workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
+import { say, scripted } from "../script.ts";
 
 const turns = 200;
 

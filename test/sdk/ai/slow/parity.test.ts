@@ -5,10 +5,10 @@ import type { ModelMessage, StreamTextTransform, Tool, ToolSet, UIMessageChunk }
 import { MockLanguageModelV4 } from "ai/test";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { runAgent, type AgentOptions } from "../../../../sdk/ai.js";
-import { isRecord } from "../../../../sdk/values/options.js";
-import { messageOf, started, withoutSuffixes } from "../fixture.js";
-import { call, finish, say, streamOf, type Part } from "../script.js";
+import { runAgent, type AgentOptions } from "../../../../sdk/ai.ts";
+import { isRecord } from "../../../../sdk/values/options.ts";
+import { messageOf, started, withoutSuffixes } from "../fixture.ts";
+import { call, finish, say, streamOf, type Part } from "../script.ts";
 
 type Options = Partial<AgentOptions>;
 

@@ -2,11 +2,11 @@
  * Plays fixed seeds of the random chats (tools/chats/README.md).
  */
 import { expect, test } from "vitest";
-import { drawCase } from "../../../../tools/chats/case.js";
-import { play } from "../../../../tools/chats/play.js";
-import { reportOf, shrink } from "../../../../tools/chats/report.js";
-import { judge } from "../../../../tools/chats/rules.js";
-import { seedsFrom } from "../../../seeds.js";
+import { drawCase } from "../../../../tools/chats/case.ts";
+import { play } from "../../../../tools/chats/play.ts";
+import { reportOf, shrink } from "../../../../tools/chats/report.ts";
+import { judge } from "../../../../tools/chats/rules.ts";
+import { seedsFrom } from "../../../seeds.ts";
 
 /** To shrink a case, the test plays up to ten shorter ones. */
 const timeout = 120_000;

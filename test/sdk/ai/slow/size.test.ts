@@ -2,11 +2,11 @@
 import { tool, type Tool, type UIMessageChunk } from "ai";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { activityTool, runAgent } from "../../../../sdk/ai.js";
-import { pieceType } from "../../../../sdk/ai/agent/names.js";
-import { activity, implement } from "../../../../sdk/sdk.js";
-import { messageOf, partsOf, started } from "../fixture.js";
-import { call, say, scripted, toldTo, type Part } from "../script.js";
+import { activityTool, runAgent } from "../../../../sdk/ai.ts";
+import { pieceType } from "../../../../sdk/ai/agent/names.ts";
+import { activity, implement } from "../../../../sdk/sdk.ts";
+import { messageOf, partsOf, started } from "../fixture.ts";
+import { call, say, scripted, toldTo, type Part } from "../script.ts";
 
 const inputSchema = z.object({ text: z.string().optional() });
 const megabytes = (count: number) => "x".repeat(count * 1_000_000);

@@ -2,15 +2,15 @@
 import { isToolUIPart, tool, type ToolSet, type UIMessageChunk } from "ai";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { activityTool, runAgent, stepOf, type AgentOptions } from "../../../../sdk/ai.js";
-import { publishedSoFar } from "../../../../sdk/ai/chat/answer.js";
-import type { Turn } from "../../../../sdk/ai/chat/chunks.js";
-import { shownAnswer } from "../../../../sdk/ai/chat/stored-answer.js";
-import { accessOf } from "../../../../sdk/client/runs/access.js";
-import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
-import { partsOf, started } from "../fixture.js";
-import { call, say, scripted, toldTo } from "../script.js";
+import { activityTool, runAgent, stepOf, type AgentOptions } from "../../../../sdk/ai.ts";
+import { publishedSoFar } from "../../../../sdk/ai/chat/answer.ts";
+import type { Turn } from "../../../../sdk/ai/chat/chunks.ts";
+import { shownAnswer } from "../../../../sdk/ai/chat/stored-answer.ts";
+import { accessOf } from "../../../../sdk/client/runs/access.ts";
+import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
+import { partsOf, started } from "../fixture.ts";
+import { call, say, scripted, toldTo } from "../script.ts";
 
 const inputSchema = z.object({});
 const progressIn = (chunks: UIMessageChunk[]) =>

@@ -2,11 +2,11 @@
 import type { UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { expect, onTestFinished, test } from "vitest";
-import { chatHandler, runAgent } from "../../../../sdk/ai.js";
-import { workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
-import { openPage, partsOf } from "../../../e2e/chat/open-page.js";
-import { finish, say, streamOf } from "../script.js";
+import { chatHandler, runAgent } from "../../../../sdk/ai.ts";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
+import { openPage, partsOf } from "../../../e2e/chat/open-page.ts";
+import { finish, say, streamOf } from "../script.ts";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 

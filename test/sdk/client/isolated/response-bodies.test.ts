@@ -8,7 +8,7 @@ import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../../sdk/sdk.js";
+import { createClient } from "../../../../sdk/sdk.ts";
 
 test("a backup is whole if its reader begins after a garbage collection", async () => {
   setFlagsFromString("--expose-gc");

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Drain } from "../../../../api/http/drain.js";
-import { createClient, type ClientOptions } from "../../../../sdk/client.js";
-import { moveClient } from "../../../../sdk/client/http/target.js";
-import { Transport } from "../../../../sdk/client/http/transport.js";
-import { until, watchedServer } from "../../../api/connection-fixture.js";
+import { Drain } from "../../../../api/http/drain.ts";
+import { createClient, type ClientOptions } from "../../../../sdk/client.ts";
+import { moveClient } from "../../../../sdk/client/http/target.ts";
+import { Transport } from "../../../../sdk/client/http/transport.ts";
+import { until, watchedServer } from "../../../api/connection-fixture.ts";
 
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 const waitsAt = (Chan: string) => ({ Selects: [{ ID: "1", Cases: [{ Op: 1 as const, Chan }] }] });

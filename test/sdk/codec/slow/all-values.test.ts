@@ -1,10 +1,10 @@
 /** A codec lets no value of a user leave the program in plain text, and the code still gets each one. */
 import { describe, expect, test } from "vitest";
-import { recv, send, take, type Client } from "../../../../sdk/client.js";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, batch, encrypted, Failure, flow, flows, flowWorkflows, implement } from "../../../../sdk/sdk.js";
-import { object, packed, step, typed, worker, workflow, type Json } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { recv, send, take, type Client } from "../../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { activity, batch, encrypted, Failure, flow, flows, flowWorkflows, implement } from "../../../../sdk/sdk.ts";
+import { object, packed, step, typed, worker, workflow, type Json } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ largeValues: true });
 

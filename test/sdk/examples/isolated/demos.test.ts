@@ -2,32 +2,32 @@
  * What `npm run example …` plays, played on a test cluster: each demo comes to its end and tells what it should.
  */
 import { expect, test } from "vitest";
-import type { Example } from "../../../../examples/run.js";
-import * as approval from "../../../../examples/approval.js";
-import * as asking from "../../../../examples/asking.js";
-import * as fanOut from "../../../../examples/fan-out.js";
-import * as barrier from "../../../../examples/barrier.js";
-import * as broadcast from "../../../../examples/broadcast.js";
-import * as collecting from "../../../../examples/collecting.js";
-import * as cron from "../../../../examples/cron.js";
-import * as delivery from "../../../../examples/delivery.js";
-import * as dispatch from "../../../../examples/dispatch.js";
-import * as flowControl from "../../../../examples/flow-control.js";
-import * as http from "../../../../examples/http.js";
-import * as subscription from "../../../../examples/subscription.js";
-import * as trip from "../../../../examples/trip.js";
-import * as limits from "../../../../examples/limits.js";
-import * as payment from "../../../../examples/payment.js";
-import * as philosophers from "../../../../examples/philosophers.js";
-import * as pizza from "../../../../examples/pizza.js";
-import * as pool from "../../../../examples/pool.js";
-import * as expense from "../../../../examples/expense.js";
-import * as queues from "../../../../examples/queues.js";
-import * as refund from "../../../../examples/refund.js";
-import * as retry from "../../../../examples/retry.js";
-import * as streaming from "../../../../examples/streaming.js";
-import * as tracing from "../../../../examples/tracing.js";
-import { cluster, useTestCluster } from "../../cluster-fixture.js";
+import type { Example } from "../../../../examples/run.ts";
+import * as approval from "../../../../examples/approval.ts";
+import * as asking from "../../../../examples/asking.ts";
+import * as fanOut from "../../../../examples/fan-out.ts";
+import * as barrier from "../../../../examples/barrier.ts";
+import * as broadcast from "../../../../examples/broadcast.ts";
+import * as collecting from "../../../../examples/collecting.ts";
+import * as cron from "../../../../examples/cron.ts";
+import * as delivery from "../../../../examples/delivery.ts";
+import * as dispatch from "../../../../examples/dispatch.ts";
+import * as flowControl from "../../../../examples/flow-control.ts";
+import * as http from "../../../../examples/http.ts";
+import * as subscription from "../../../../examples/subscription.ts";
+import * as trip from "../../../../examples/trip.ts";
+import * as limits from "../../../../examples/limits.ts";
+import * as payment from "../../../../examples/payment.ts";
+import * as philosophers from "../../../../examples/philosophers.ts";
+import * as pizza from "../../../../examples/pizza.ts";
+import * as pool from "../../../../examples/pool.ts";
+import * as expense from "../../../../examples/expense.ts";
+import * as queues from "../../../../examples/queues.ts";
+import * as refund from "../../../../examples/refund.ts";
+import * as retry from "../../../../examples/retry.ts";
+import * as streaming from "../../../../examples/streaming.ts";
+import * as tracing from "../../../../examples/tracing.ts";
+import { cluster, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

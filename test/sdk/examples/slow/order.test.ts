@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { createTestCluster, explore, matchers, type RunMatchers } from "slct/testing";
-import { order, paid } from "../../../../examples/order.js";
+import { order, paid } from "../../../../examples/order.ts";
 
 expect.extend(matchers);
 declare module "vitest" {

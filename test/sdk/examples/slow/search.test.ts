@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "slct/schedules";
 import { explore } from "slct/testing";
-import { bill, invoice, openShop, overview } from "../../../../examples/search.js";
-import { startLocalServer } from "../../../api/local-server.js";
+import { bill, invoice, openShop, overview } from "../../../../examples/search.ts";
+import { startLocalServer } from "../../../api/local-server.ts";
 
 test("each invoice is found and counted once", () =>
   explore(invoice, {

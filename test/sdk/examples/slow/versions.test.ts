@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import { check, workflow } from "slct/sdk";
 import { createTestCluster, explore, type TestCluster } from "slct/testing";
-import * as v1 from "../../../../examples/renewals/v1.js";
-import * as v2 from "../../../../examples/renewals/v2.js";
+import * as v1 from "../../../../examples/renewals/v1.ts";
+import * as v2 from "../../../../examples/renewals/v2.ts";
 
 const reminded: string[] = [];
 const remind = (to: string) => void reminded.push(to);

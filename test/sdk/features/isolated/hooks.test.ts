@@ -2,11 +2,11 @@
 import { context, propagation, ROOT_CONTEXT, SpanStatusCode, trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import { expect, test } from "vitest";
-import { tracing } from "../../../../sdk/otel.js";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, Failure, implement, object, typed, workflow, type Interceptor } from "../../../../sdk/sdk.js";
-import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.js";
-import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
+import { tracing } from "../../../../sdk/otel.ts";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { activity, Failure, implement, object, typed, workflow, type Interceptor } from "../../../../sdk/sdk.ts";
+import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.ts";
+import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,10 +2,10 @@
  * "1M" could be a minute or a month. Timers, options and rates refuse it.
  */
 import { expect, test } from "vitest";
-import { after, durationMs } from "../../../../sdk/client.js";
-import { schedules } from "../../../../sdk/schedules.js";
-import { batch, debounce, workflow, type Limits, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, start, useTestCluster } from "../../cluster-fixture.js";
+import { after, durationMs } from "../../../../sdk/client.ts";
+import { schedules } from "../../../../sdk/schedules.ts";
+import { batch, debounce, workflow, type Limits, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

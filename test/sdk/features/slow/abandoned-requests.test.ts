@@ -1,7 +1,7 @@
 /** The caller of a request gets a reply or a final error when the branch that has taken it ends. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, typed, workflow, type WorkflowContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, typed, workflow, type WorkflowContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** A new version adds a case to the select at which a run stands. */
 import { describe, expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../../sdk/sdk.js";
-import type { Cases } from "../../../../sdk/values/cases.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import type { Cases } from "../../../../sdk/values/cases.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

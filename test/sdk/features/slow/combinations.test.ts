@@ -1,6 +1,6 @@
 /** Features used together: no work and no message is lost or repeated. */
 import { beforeEach, expect, test } from "vitest";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
 import {
   activity,
   encrypted,
@@ -16,8 +16,8 @@ import {
   type RunContext,
   type DefinitionOptions,
   type StepInput,
-} from "../../../../sdk/sdk.js";
-import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
+} from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

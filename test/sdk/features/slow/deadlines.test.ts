@@ -1,7 +1,7 @@
 /** A select that a run reaches after its deadline gives the earlier event. */
 import { expect, test } from "vitest";
-import { Failure, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, typed, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** A run that owes a compensation stays until the debt is settled. test/select/transcripts/debt.txt has the rules of the engine. */
 import { beforeEach, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,7 +1,7 @@
 /** What follows the last attempt of a step: by default, and with `exhausted: "pause"`. */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type RetryPolicy, type StepContext } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
+import { activity, Failure, implement, workflow, type RetryPolicy, type StepContext } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** Messages to a run, and waits for its variables. */
 import { expect, test } from "vitest";
-import { channel, encrypted, workflow, type StandardSchema } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { channel, encrypted, workflow, type StandardSchema } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,9 +1,9 @@
 /** Limits, priorities and scopes while workers die. */
 import { expect, test } from "vitest";
-import { activity, implement, workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.js";
-import { failureOf, until } from "../../cluster-fixture.js";
-import { jobWith } from "../job.js";
+import { activity, implement, workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.ts";
+import { failureOf, until } from "../../cluster-fixture.ts";
+import { jobWith } from "../job.ts";
 
 test("higher priorities pass first, with a crash at any write", async () => {
   const job = jobWith({ concurrency: 1 });

@@ -1,10 +1,10 @@
 /** A replay has each change that a loop has made to the variables, and has it once. */
 import { expect, test } from "vitest";
-import { fingerprint } from "../../../../protocol/frozen/fingerprint.js";
-import { Failure, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.js";
-import { Random } from "../../../../tools/random.js";
-import { seedsFrom } from "../../../seeds.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { fingerprint } from "../../../../protocol/frozen/fingerprint.ts";
+import { Failure, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.ts";
+import { Random } from "../../../../tools/random.ts";
+import { seedsFrom } from "../../../seeds.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

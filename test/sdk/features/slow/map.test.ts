@@ -1,8 +1,8 @@
 /** `p.map` runs a window of items, keeps what they have finished, and is one row of the timeline. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type WorkflowContext } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow, type WorkflowContext } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -4,11 +4,11 @@
  */
 import { env } from "node:process";
 import { expect, test } from "vitest";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, Failure, implement, workflow, type RunContext, type StepContext } from "../../../../sdk/sdk.js";
-import { chanceOf } from "../../../../src/testing/plan.js";
-import { seedsFrom } from "../../../seeds.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { activity, Failure, implement, workflow, type RunContext, type StepContext } from "../../../../sdk/sdk.ts";
+import { chanceOf } from "../../../../src/testing/plan.ts";
+import { seedsFrom } from "../../../seeds.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: "app", attemptsMax: 100 });
 

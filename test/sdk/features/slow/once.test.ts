@@ -1,8 +1,8 @@
 /** What must happen once happens once: steps across a release of their run, retries, and signals at the end of a run. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, typed, workflow } from "../../../../sdk/sdk.js";
-import type { RunContext, StepContext, StepOptions } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
+import { activity, Failure, implement, typed, workflow } from "../../../../sdk/sdk.ts";
+import type { RunContext, StepContext, StepOptions } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

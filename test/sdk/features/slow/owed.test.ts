@@ -1,7 +1,7 @@
 /** Runs whose compensation has failed: how they are found, and what a retry does with them. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** Labels, priority and the namespace on their way from options to the service. */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow, serve, worker } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, useTestCluster } from "../../cluster-fixture.js";
+import { activity, Failure, implement, workflow, serve, worker } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

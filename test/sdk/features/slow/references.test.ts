@@ -1,7 +1,7 @@
 /** A run that starts or asks another one gets the result of that very run, or the error `gone`. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, Failure, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 type Code = (p: RunContext) => PromiseLike<unknown>;
 

@@ -1,10 +1,10 @@
 /** A run takes a request in a select, and its caller gets one answer or the reason why there is none. */
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { encrypted, Failure, typed, workflow } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { ask, run } from "../../../api/run-fixture.js";
-import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, Failure, typed, workflow } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { ask, run } from "../../../api/run-fixture.ts";
+import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 const requests = { add: { input: z.number(), output: typed<number>() } };
 const counter = workflow("counter", { version: 1, requests, signals: { stop: z.null() } }, (p) =>

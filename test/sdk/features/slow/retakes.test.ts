@@ -1,7 +1,7 @@
 /** Each further attempt behind a take asks its rates again, even while a long step keeps the lease of the run. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 beforeEach(() => cluster.client.putLimit("api", "1/m"));

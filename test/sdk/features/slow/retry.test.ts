@@ -1,10 +1,10 @@
 /** Failed runs: what a retry does again, and what it does not. */
 import { beforeEach, expect, test } from "vitest";
-import type { RetryRunOptions } from "../../../../sdk/client.js";
-import { activity, encrypted, Failure, implement, object, workflow, replay } from "../../../../sdk/sdk.js";
-import type { RunContext } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import type { RetryRunOptions } from "../../../../sdk/client.ts";
+import { activity, encrypted, Failure, implement, object, workflow, replay } from "../../../../sdk/sdk.ts";
+import type { RunContext } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,8 +1,8 @@
 /** What a sender and an operator learn of a signal that no code reads. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, typed, workflow, type RunContext, type SlctError } from "../../../../sdk/sdk.js";
-import type { TellOptions } from "../../../../sdk/client.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, Failure, typed, workflow, type RunContext, type SlctError } from "../../../../sdk/sdk.ts";
+import type { TellOptions } from "../../../../sdk/client.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

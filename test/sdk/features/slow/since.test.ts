@@ -1,8 +1,8 @@
 /** `migrate: true` moves open runs to new code, and `p.since` keeps the old way for those that had passed it. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

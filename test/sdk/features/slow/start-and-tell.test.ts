@@ -1,10 +1,10 @@
 /** A message that starts its run if there is none. Over HTTP: test/api/slow/runs.test.ts. */
 import { describe, expect, test } from "vitest";
-import { define } from "../../../../sdk/workflow/definition.js";
-import type { Client } from "../../../../sdk/client.js";
-import * as sdk from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { define } from "../../../../sdk/workflow/definition.ts";
+import type { Client } from "../../../../sdk/client.ts";
+import * as sdk from "../../../../sdk/sdk.ts";
+import { explore, type TestCluster } from "../../../../src/testing/testing.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 /** Takes messages until none waits. Its runs outlive their ID, in the list that `log` makes. */
 const log = define("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));

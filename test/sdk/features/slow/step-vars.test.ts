@@ -1,7 +1,7 @@
 /** Only workflow code changes the variables, and a repair needs force once a loop has shared one with parallel code. */
 import { describe, expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

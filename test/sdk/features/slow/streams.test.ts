@@ -1,8 +1,8 @@
 /** What steps publish, and how readers follow it. */
 import { expect, test } from "vitest";
-import { encrypted, workflow } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, workflow } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

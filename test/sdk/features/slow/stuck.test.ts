@@ -1,8 +1,8 @@
 /** Each wait that cannot end has the problem `stuck`, and no other wait has. */
 import { expect, test } from "vitest";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { object, typed, workflow, type ObjectContext, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { object, typed, workflow, type ObjectContext, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,6 +1,6 @@
 /** Takes of workflows and of clients. */
 import { beforeEach, describe, expect, test } from "vitest";
-import * as taking from "../../../../examples/taking.js";
+import * as taking from "../../../../examples/taking.ts";
 import {
   activity,
   after,
@@ -16,8 +16,8 @@ import {
   type RunContext,
   type Definition,
   type StepContext,
-} from "../../../../sdk/sdk.js";
-import { cluster, dataOf, failureOf, listOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
+} from "../../../../sdk/sdk.ts";
+import { cluster, dataOf, failureOf, listOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 beforeEach(async () => {

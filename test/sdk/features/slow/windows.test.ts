@@ -1,9 +1,9 @@
 /** Debounce and batches. */
 import { expect, test } from "vitest";
-import type { Client, DefinitionRef } from "../../../../sdk/client.js";
-import { accepts, activity, batch, debounce, implement, workflow, type Windows } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import type { Client, DefinitionRef } from "../../../../sdk/client.ts";
+import { accepts, activity, batch, debounce, implement, workflow, type Windows } from "../../../../sdk/sdk.ts";
+import { explore, type TestCluster } from "../../../../src/testing/testing.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,9 +1,9 @@
 /** The compensations of a flow while workers die. */
 import { expect, test } from "vitest";
-import { activity, Failure, flow, flows, flowWorkflows, implement, step } from "../../../../sdk/sdk.js";
-import type { Json, StepInput } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { failureOf } from "../../cluster-fixture.js";
+import { activity, Failure, flow, flows, flowWorkflows, implement, step } from "../../../../sdk/sdk.ts";
+import type { Json, StepInput } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { failureOf } from "../../cluster-fixture.ts";
 
 test("whoever dies meanwhile: what has taken effect is compensated", async () => {
   const charge = activity<StepInput, Json>("bank", "charge");

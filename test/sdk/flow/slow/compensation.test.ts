@@ -2,10 +2,10 @@
  * A flow that fails or is aborted compensates every step that has begun, and always ends.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, flow, implement, workflow, step } from "../../../../sdk/sdk.js";
-import type { ActivityContext, FlowCallOptions, Json, StepInput } from "../../../../sdk/sdk.js";
-import { failureOf } from "../../cluster-fixture.js";
-import { byHand, done, Workshop } from "../workshop.js";
+import { activity, Failure, flow, implement, workflow, step } from "../../../../sdk/sdk.ts";
+import type { ActivityContext, FlowCallOptions, Json, StepInput } from "../../../../sdk/sdk.ts";
+import { failureOf } from "../../cluster-fixture.ts";
+import { byHand, done, Workshop } from "../workshop.ts";
 
 let shop: Workshop;
 beforeEach(() => {

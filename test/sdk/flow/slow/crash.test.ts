@@ -2,9 +2,9 @@
  * The workers of a flow die at every commit: it is done and compensated as if they had not, once to whoever deduplicates.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, flow, flowWorkflows, flows, implement, step } from "../../../../sdk/sdk.js";
-import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../../src/testing/testing.js";
-import type { Json, StepInput } from "../../../../sdk/sdk.js";
+import { activity, Failure, flow, flowWorkflows, flows, implement, step } from "../../../../sdk/sdk.ts";
+import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../../src/testing/testing.ts";
+import type { Json, StepInput } from "../../../../sdk/sdk.ts";
 
 const book = activity<StepInput, Json>("shop", "book");
 const cancel = activity<StepInput, Json>("shop", "cancel");

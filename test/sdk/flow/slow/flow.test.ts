@@ -2,9 +2,9 @@
  * Flows that run: what follows what, what is compensated, what is changed on the way.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, flow, implement, type StepInput } from "../../../../sdk/sdk.js";
-import { failureOf } from "../../cluster-fixture.js";
-import { byHand, done, Workshop } from "../workshop.js";
+import { activity, Failure, flow, implement, type StepInput } from "../../../../sdk/sdk.ts";
+import { failureOf } from "../../cluster-fixture.ts";
+import { byHand, done, Workshop } from "../workshop.ts";
 
 let shop: Workshop;
 beforeEach(() => {

@@ -1,14 +1,14 @@
 /** Random code with lost, late and repeated results, refused commits and workers that die: I1–I6 of the README. */
 import { expect, test } from "vitest";
-import type { Json, ResultOut } from "../../../../protocol/http/responses.js";
-import type { JournalEntry } from "../../../../runs/format/run.js";
-import { hasChanges } from "../../../../sdk/interpreter/commit/commit.js";
-import { Random } from "../../../../runs/format/random.js";
-import { isOver, type Run } from "../../../../sdk/interpreter/run.js";
-import { Failure } from "../../../../sdk/values/errors.js";
-import { World, type Happening } from "../world.js";
-import { storedSignalOf } from "../../../../runs/format/run.js";
-import { seedsFrom } from "../../../seeds.js";
+import type { Json, ResultOut } from "../../../../protocol/http/responses.ts";
+import type { JournalEntry } from "../../../../runs/format/run.ts";
+import { hasChanges } from "../../../../sdk/interpreter/commit/commit.ts";
+import { Random } from "../../../../runs/format/random.ts";
+import { isOver, type Run } from "../../../../sdk/interpreter/run.ts";
+import { Failure } from "../../../../sdk/values/errors.ts";
+import { World, type Happening } from "../world.ts";
+import { storedSignalOf } from "../../../../runs/format/run.ts";
+import { seedsFrom } from "../../../seeds.ts";
 
 const seeds = 200;
 const movesMax = 2000;

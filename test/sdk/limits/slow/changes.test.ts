@@ -1,9 +1,9 @@
 /** Limits change for runs that wait: by a deployment, or by an operator. */
 import { expect, test } from "vitest";
-import type { LimitValues } from "../../../../sdk/client.js";
-import { workflow, type Limits, type RunContext } from "../../../../sdk/sdk.js";
-import { startWorker } from "../../../runs/fixture.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import type { LimitValues } from "../../../../sdk/client.ts";
+import { workflow, type Limits, type RunContext } from "../../../../sdk/sdk.ts";
+import { startWorker } from "../../../runs/fixture.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,10 +1,10 @@
 /** What a definition says holds for every way to start a run, and its highest version sets the limits. */
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import type { Fetch } from "../../../../sdk/client.js";
-import { accepts, workflow, worker, type RunContext, type DefinitionOptions } from "../../../../sdk/sdk.js";
-import { ask, change, run } from "../../../api/run-fixture.js";
-import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import type { Fetch } from "../../../../sdk/client.ts";
+import { accepts, workflow, worker, type RunContext, type DefinitionOptions } from "../../../../sdk/sdk.ts";
+import { ask, change, run } from "../../../api/run-fixture.ts";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 type Job = { tenant: string };
 

@@ -1,7 +1,7 @@
 /** Limits keep their rules while an operator pauses, stops, repairs and deletes runs. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type Keyed } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow, type Keyed } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,9 +1,9 @@
 /** Each rule of docs/sdk/limits.md, with a crash at every write. Most use the definitions of its example. */
 import { expect, test } from "vitest";
-import * as example from "../../../../examples/flow-control.js";
-import { implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../src/testing/testing.js";
-import { failureOf } from "../../cluster-fixture.js";
+import * as example from "../../../../examples/flow-control.ts";
+import { implement, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { explore, type TestCluster } from "../../../../src/testing/testing.ts";
+import { failureOf } from "../../cluster-fixture.ts";
 
 /** Longer than the takeover after a crash. */
 const settled = "6s";

@@ -3,11 +3,11 @@
  * from outside. The starts that the steps see are checked against each limit.
  */
 import { expect, test } from "vitest";
-import { activity, implement, workflow, type Limits } from "../../../../sdk/sdk.js";
-import type { MemoryNode } from "../../../../src/testing/memory-node.js";
-import { readRecords } from "../../../../tools/sim/model/checks/invariants.js";
-import { chanceOf } from "../../../../src/testing/plan.js";
-import { createTestCluster, type TestWorker } from "../../../../src/testing/testing.js";
+import { activity, implement, workflow, type Limits } from "../../../../sdk/sdk.ts";
+import type { MemoryNode } from "../../../../src/testing/memory-node.ts";
+import { readRecords } from "../../../../tools/sim/model/checks/invariants.ts";
+import { chanceOf } from "../../../../src/testing/plan.ts";
+import { createTestCluster, type TestWorker } from "../../../../src/testing/testing.ts";
 
 type Job = { n: number; tenant: string; tokens: number; seconds: number };
 type Values = Record<"tenant" | "all" | "tenantRate" | "tokens" | "calls", number>;

@@ -1,8 +1,8 @@
 /** Steps with limits finish while their workers crash. They keep to their limits, and leave no permit behind. */
 import { expect, onTestFinished, test } from "vitest";
-import { workflow, type StepContext } from "../../../../sdk/sdk.js";
-import { chanceOf } from "../../../../src/testing/plan.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
+import { workflow, type StepContext } from "../../../../sdk/sdk.ts";
+import { chanceOf } from "../../../../src/testing/plan.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
 
 const seedsCount = Number(process.env["SEEDS"] ?? 10);
 const limits = { concurrency: 2, rate: "3/10s" } as const;

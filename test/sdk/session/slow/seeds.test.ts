@@ -2,25 +2,25 @@
  * Sessions against the real engine, while requests and responses are lost, late and repeated, and workers stop or crash.
  */
 import { expect, test } from "vitest";
-import { seedsFrom } from "../../../seeds.js";
-import { deliveryChunks, putResponseOut } from "../../../../api/wire/responses.js";
-import type { StateOut } from "../../../../protocol/http/responses.js";
-import { WorkerHistory } from "../../../../sdk/session/worker-history.js";
-import { Session } from "../../../../sdk/session/session.js";
-import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../../sdk/session/types.js";
-import { returnedIn } from "../../../../runs/format/run.js";
-import { SlctError } from "../../../../sdk/values/errors.js";
-import type { Command } from "../../../../select/command.js";
-import { dataOf } from "../../../../select/states/data.js";
-import { dueOf, keys } from "../../../../select/keys.js";
-import { Machine } from "../../../../select/machine.js";
-import type { EngineResponse } from "../../../../select/outcome.js";
-import type { PutResponse, SelectSpec, State } from "../../../../select/types.js";
-import { newestVersion } from "../../../../protocol/frozen/versions.js";
-import { MapView } from "../../../../select/view.js";
-import { Sorted } from "../../../../src/testing/sorted.js";
-import { Random } from "../../../../tools/random.js";
-import { settings } from "../settings.js";
+import { seedsFrom } from "../../../seeds.ts";
+import { deliveryChunks, putResponseOut } from "../../../../api/wire/responses.ts";
+import type { StateOut } from "../../../../protocol/http/responses.ts";
+import { WorkerHistory } from "../../../../sdk/session/worker-history.ts";
+import { Session } from "../../../../sdk/session/session.ts";
+import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../../sdk/session/types.ts";
+import { returnedIn } from "../../../../runs/format/run.ts";
+import { SlctError } from "../../../../sdk/values/errors.ts";
+import type { Command } from "../../../../select/command.ts";
+import { dataOf } from "../../../../select/states/data.ts";
+import { dueOf, keys } from "../../../../select/keys.ts";
+import { Machine } from "../../../../select/machine.ts";
+import type { EngineResponse } from "../../../../select/outcome.ts";
+import type { PutResponse, SelectSpec, State } from "../../../../select/types.ts";
+import { newestVersion } from "../../../../protocol/frozen/versions.ts";
+import { MapView } from "../../../../select/view.ts";
+import { Sorted } from "../../../../src/testing/sorted.ts";
+import { Random } from "../../../../tools/random.ts";
+import { settings } from "../settings.ts";
 
 const ids = ["a", "b", "c", "d", "e", "f"].map((key) => `job/${key}`);
 const stepsOfRun = 8;

@@ -1,6 +1,6 @@
 /** The stored forms that the transcripts of stored.test.ts do not have. A change here is a change of the format. */
 import { describe, expect, test } from "vitest";
-import type { WrittenError } from "../../../../runs/format/run.js";
+import type { WrittenError } from "../../../../runs/format/run.ts";
 import {
   batch,
   channel,
@@ -11,9 +11,9 @@ import {
   type RunContext,
   type StandardSchema,
   type WorkerOptions,
-} from "../../../../sdk/sdk.js";
-import { readError } from "../../../../sdk/values/errors.js";
-import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+} from "../../../../sdk/sdk.ts";
+import { readError } from "../../../../sdk/values/errors.ts";
+import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

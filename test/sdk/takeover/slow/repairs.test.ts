@@ -1,7 +1,7 @@
 /** Each part of these repairs has another worker, so all that it needs must be stored. */
 import { beforeEach, expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, dataOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, dataOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -1,12 +1,12 @@
 /** What nodes and workers store for runs, byte for byte. Runs outlive releases, so a change here is a change of the format. */
 import { onTestFinished, test, vi } from "vitest";
-import { NodeOperations } from "../../../../api/runs/operations.js";
-import { isRecord } from "../../../../sdk/values/options.js";
-import type { SentRequest } from "../../../../src/testing/testing.js";
-import { checkTranscript } from "../../../datadriven.js";
-import { play, type Story } from "../relay.js";
-import { id, stories } from "../stories.js";
-import { variableStories } from "../variable-stories.js";
+import { NodeOperations } from "../../../../api/runs/operations.ts";
+import { isRecord } from "../../../../sdk/values/options.ts";
+import type { SentRequest } from "../../../../src/testing/testing.ts";
+import { checkTranscript } from "../../../datadriven.ts";
+import { play, type Story } from "../relay.ts";
+import { id, stories } from "../stories.ts";
+import { variableStories } from "../variable-stories.ts";
 
 /** Requests that timing decides: they take, keep and return locks. */
 const locking = /^\/(poll|lease)|\/(lock|extend|release)$/;

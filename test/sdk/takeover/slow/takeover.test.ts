@@ -1,7 +1,7 @@
 /** Workers take turns at each story, with one commit or step each. */
 import { describe, test } from "vitest";
-import { play } from "../relay.js";
-import { stories } from "../stories.js";
+import { play } from "../relay.ts";
+import { stories } from "../stories.ts";
 
 describe.for(Object.entries(stories))("%s", ([, story]) => {
   // A step that is cut off each time would use up its attempts.

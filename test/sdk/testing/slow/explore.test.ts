@@ -2,9 +2,9 @@
  * Explorations: code that bears everything is let pass, code that does not is found, with a short plan.
  */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { explore, type ExploreOptions, type TestCluster } from "../../../../src/testing/testing.js";
-import { readPlan, simplerPlans, writePlan } from "../../../../src/testing/plan.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { explore, type ExploreOptions, type TestCluster } from "../../../../src/testing/testing.ts";
+import { readPlan, simplerPlans, writePlan } from "../../../../src/testing/plan.ts";
 
 /** A shop over something outside that counts, whose every line may be the last of its worker. */
 function shop(book: (key: string) => void) {

@@ -2,7 +2,7 @@
  * Virtual time waits for steps, but not for one that has exceeded its limit.
  */
 import { expect, test } from "vitest";
-import { cluster, failureOf, start, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, failureOf, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,7 +2,7 @@
  * The node deletes a long journal in portions. Virtual time waits for that.
  */
 import { expect, test } from "vitest";
-import { cluster, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

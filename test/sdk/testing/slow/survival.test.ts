@@ -15,8 +15,8 @@ import {
   recv,
   wait,
   type RunContext,
-} from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
+} from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
 
 const runs = 5;
 const hour = { wait: "1h" } as const;

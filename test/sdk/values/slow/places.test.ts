@@ -5,11 +5,11 @@
 import { deepStrictEqual } from "node:assert";
 import { inspect } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { schedules, scheduler } from "../../../../sdk/schedules.js";
-import { activity, batch, encrypted, Failure, implement, object, typed, workflow } from "../../../../sdk/sdk.js";
-import type { ObjectContext, RunContext } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
-import { randomValue } from "../random-values.js";
+import { schedules, scheduler } from "../../../../sdk/schedules.ts";
+import { activity, batch, encrypted, Failure, implement, object, typed, workflow } from "../../../../sdk/sdk.ts";
+import type { ObjectContext, RunContext } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
+import { randomValue } from "../random-values.ts";
 
 const count = Number(process.env["VALUE_SEEDS"] ?? 12);
 const offset = Number(process.env["SEED_OFFSET"] ?? 0);

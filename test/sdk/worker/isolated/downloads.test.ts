@@ -3,8 +3,8 @@
  */
 import { getEventListeners } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { workflow } from "../../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../../cluster-fixture.js";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ largeValues: true });
 

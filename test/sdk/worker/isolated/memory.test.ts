@@ -4,7 +4,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { start, useTestCluster } from "../../cluster-fixture.js";
+import { start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

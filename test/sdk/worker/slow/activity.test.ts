@@ -2,10 +2,10 @@
  * Activities: what is done elsewhere for a run, with heartbeats, limits and ends that come from outside.
  */
 import { beforeEach, describe, expect, expectTypeOf, test } from "vitest";
-import type { DefinitionRef } from "../../../../sdk/client.js";
-import type { Failure, StandardSchema } from "../../../../sdk/sdk.js";
-import { activity, implement, workflow, type ActivityContext } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, start, until, useTestCluster } from "../../cluster-fixture.js";
+import type { DefinitionRef } from "../../../../sdk/client.ts";
+import type { Failure, StandardSchema } from "../../../../sdk/sdk.ts";
+import { activity, implement, workflow, type ActivityContext } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, start, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** Changed code that keeps its version, and leaves out what its run has recorded, pauses the run or gets a warning. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

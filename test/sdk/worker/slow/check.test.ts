@@ -1,10 +1,10 @@
 /** `check` names the runs that new code would break, and the code that no run needs. */
 import { describe, expect, test } from "vitest";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, check, debounce, encrypted, Failure, implement, object, workflow } from "../../../../sdk/sdk.js";
-import type { CheckOptions, RunContext } from "../../../../sdk/sdk.js";
-import { nextTurn } from "../../../../src/testing/virtual-time.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { activity, check, debounce, encrypted, Failure, implement, object, workflow } from "../../../../sdk/sdk.ts";
+import type { CheckOptions, RunContext } from "../../../../sdk/sdk.ts";
+import { nextTurn } from "../../../../src/testing/virtual-time.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, test } from "vitest";
-import { createClient } from "../../../../sdk/client.js";
-import { workflow, worker, type RunContext, type StepContext } from "../../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
+import { createClient } from "../../../../sdk/client.ts";
+import { workflow, worker, type RunContext, type StepContext } from "../../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

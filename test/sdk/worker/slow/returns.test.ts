@@ -2,8 +2,8 @@
  * Errors that may pass: the run is released, with pauses that grow, and goes on by itself.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, workflow, type Codec } from "../../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, workflow, type Codec } from "../../../../sdk/sdk.ts";
+import { cluster, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 let warnings: string[];

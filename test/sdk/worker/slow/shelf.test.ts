@@ -1,9 +1,9 @@
 /** A worker keeps only the newest results of a run in memory, and nothing else notices that. */
 import { expect, test } from "vitest";
-import { Journal } from "../../../../sdk/interpreter/replay/journal.js";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { heldLengthMax, shelvedIn } from "../../../../sdk/values/stored/shelf.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { Journal } from "../../../../sdk/interpreter/replay/journal.ts";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { heldLengthMax, shelvedIn } from "../../../../sdk/values/stored/shelf.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ largeValues: true });
 

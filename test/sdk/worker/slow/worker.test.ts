@@ -2,8 +2,8 @@
  * What a worker does about code that does not fit, other versions, codecs, and its own end.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, packed, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, packed, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 let warnings: string[];

@@ -1,7 +1,7 @@
 /** A body waits for the work that it has begun, and a wait that it leaves behind is refused. */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { activity, Failure, implement, object, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

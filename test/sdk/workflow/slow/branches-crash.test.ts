@@ -1,8 +1,8 @@
 /** The branches of a run that fails or is cancelled stop before its compensations, also while workers die. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { failureOf } from "../../cluster-fixture.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { failureOf } from "../../cluster-fixture.ts";
 
 /** What happened outside of the runs, in order. A worker that dies can repeat the last step. */
 let log: string[] = [];

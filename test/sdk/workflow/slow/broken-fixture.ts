@@ -1,7 +1,7 @@
 /** A workflow with a bug that a test can correct, and the record of the steps that it has executed. */
 import { beforeEach } from "vitest";
-import { activity, implement, workflow, type encrypted, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { activity, implement, workflow, type encrypted, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 export type Code = (p: RunContext) => PromiseLike<unknown>;
 export let ran: string[] = [];

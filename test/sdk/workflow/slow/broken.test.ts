@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { channel, encrypted, Failure, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import type { StandardSchema } from "../../../../sdk/values/channel.js";
-import { cluster, quietWorker, until } from "../../cluster-fixture.js";
+import { channel, encrypted, Failure, object, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import type { StandardSchema } from "../../../../sdk/values/channel.ts";
+import { cluster, quietWorker, until } from "../../cluster-fixture.ts";
 import {
   bug,
   correctBug,
@@ -18,7 +18,7 @@ import {
   useBrokenRuns,
   warnings,
   type Code,
-} from "./broken-fixture.js";
+} from "./broken-fixture.ts";
 
 useBrokenRuns();
 

@@ -1,9 +1,9 @@
 /** A bug may pass a `catch` or a `finally`. Corrected code continues without their work only after a forced repair. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, until } from "../../cluster-fixture.js";
-import { act, bug, correctBug, hasBug, keys, ran, start, step, task } from "./broken-fixture.js";
-import { useBrokenRuns, type Code } from "./broken-fixture.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, until } from "../../cluster-fixture.ts";
+import { act, bug, correctBug, hasBug, keys, ran, start, step, task } from "./broken-fixture.ts";
+import { useBrokenRuns, type Code } from "./broken-fixture.ts";
 
 useBrokenRuns();
 

@@ -2,8 +2,8 @@
  * A `Date` stays one next to texts that look the same, and in repairs, limits and schemas.
  */
 import { expect, test } from "vitest";
-import type { StandardSchema } from "../../../../sdk/values/channel.js";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import type { StandardSchema } from "../../../../sdk/values/channel.ts";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
 import {
   accepts,
   activity,
@@ -14,8 +14,8 @@ import {
   workflow,
   type ObjectContext,
   type RunContext,
-} from "../../../../sdk/sdk.js";
-import { cluster, dataOf, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
+} from "../../../../sdk/sdk.ts";
+import { cluster, dataOf, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

@@ -4,8 +4,8 @@
  */
 import { env } from "node:process";
 import { expect, test } from "vitest";
-import { workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
 
 const iterations = Number(env["LOOP_ITERATIONS"] ?? 3000);
 /** A pause after this many. */

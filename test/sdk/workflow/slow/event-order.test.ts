@@ -1,7 +1,7 @@
 /** The earlier event wins, even if the events belong to different branches. */
 import { describe, expect, test } from "vitest";
-import { workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

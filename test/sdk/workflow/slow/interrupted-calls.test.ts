@@ -1,8 +1,8 @@
 /** A run that is interrupted or terminated cancels the children that it has called. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, implement, workflow, type Failure } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../cluster-fixture.js";
-import { act, bug, correctBug, ran, start, step, useBrokenRuns, type Code } from "./broken-fixture.js";
+import { activity, implement, workflow, type Failure } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker } from "../../cluster-fixture.ts";
+import { act, bug, correctBug, ran, start, step, useBrokenRuns, type Code } from "./broken-fixture.ts";
 
 useBrokenRuns();
 

@@ -1,7 +1,7 @@
 /** After an outage of the workers, a cancellation or a timeout wins against the events that came later. */
 import { describe, expect, test } from "vitest";
-import { typed, workflow, type Failure, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { typed, workflow, type Failure, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

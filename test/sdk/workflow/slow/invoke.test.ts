@@ -2,9 +2,9 @@
  * Two examples of XState whose machines `invoke` a promise: `fetch` and `friends-list`.
  */
 import { expect, test } from "vitest";
-import { act, after, channel, end, goto, machine, recv, wait, type States } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
+import { act, after, channel, end, goto, machine, recv, wait, type States } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

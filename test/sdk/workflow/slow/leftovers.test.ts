@@ -1,9 +1,9 @@
 /** A failed run stores what its code has asked for only because of the failure. */
 import { describe, expect, test } from "vitest";
-import { runOf, type RunData } from "../../../../runs/format/run.js";
-import { Failure, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../cluster-fixture.js";
-import { act, correctBug, hasBug, ran, start, step, useBrokenRuns, type Code } from "./broken-fixture.js";
+import { runOf, type RunData } from "../../../../runs/format/run.ts";
+import { Failure, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster } from "../../cluster-fixture.ts";
+import { act, correctBug, hasBug, ran, start, step, useBrokenRuns, type Code } from "./broken-fixture.ts";
 
 useBrokenRuns();
 

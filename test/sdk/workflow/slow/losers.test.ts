@@ -1,8 +1,8 @@
 /** The step of a branch that has lost a select may complete later. The branch gets its result only if the run fails. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { call, client, cluster, count, effect, effects, fragile, letWorkerCommit, never } from "../../../open/stage.js";
-import { outside, until, useStage, work, type Code } from "../../../open/stage.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { call, client, cluster, count, effect, effects, fragile, letWorkerCommit, never } from "../../../open/stage.ts";
+import { outside, until, useStage, work, type Code } from "../../../open/stage.ts";
 
 useStage();
 

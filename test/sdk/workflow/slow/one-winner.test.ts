@@ -10,8 +10,8 @@ import {
   workflow,
   type AnyDefinition,
   type RunContext,
-} from "../../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
+} from "../../../../sdk/sdk.ts";
+import { cluster, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

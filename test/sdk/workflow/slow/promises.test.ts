@@ -1,7 +1,7 @@
 /** Scopes, branches and sends behave as the promises and cases next to them do. */
 import { expect, test } from "vitest";
-import { Failure } from "../../../../sdk/sdk.js";
-import { cluster, start, useTestCluster } from "../../cluster-fixture.js";
+import { Failure } from "../../../../sdk/sdk.ts";
+import { cluster, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -1,7 +1,7 @@
 /** An interruption does not cut a scope that ignores it, even if a bug has paused the run. */
 import { expect, test } from "vitest";
-import { cluster } from "../../cluster-fixture.js";
-import { bug, correctBug, ran, start, step, useBrokenRuns, type Code } from "./broken-fixture.js";
+import { cluster } from "../../cluster-fixture.ts";
+import { bug, correctBug, ran, start, step, useBrokenRuns, type Code } from "./broken-fixture.ts";
 
 useBrokenRuns();
 

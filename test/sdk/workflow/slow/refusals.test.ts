@@ -2,8 +2,8 @@
  * What the service refuses or JSON loses in variables, migrations and details, and values that have too many parts.
  */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
+import { encrypted, Failure, object, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

@@ -2,11 +2,11 @@
  * A schema that transforms or is asynchronous is applied exactly once, whichever way a value takes.
  */
 import { describe, expect, test } from "vitest";
-import type { DefinitionRef } from "../../../../sdk/client.js";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { accepts, activity, channel, external, Failure, implement, ingress } from "../../../../sdk/sdk.js";
-import { object, workflow, service, type RunContext, type StandardSchema } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
+import type { DefinitionRef } from "../../../../sdk/client.ts";
+import { scheduler, schedules } from "../../../../sdk/schedules.ts";
+import { accepts, activity, channel, external, Failure, implement, ingress } from "../../../../sdk/sdk.ts";
+import { object, workflow, service, type RunContext, type StandardSchema } from "../../../../sdk/sdk.ts";
+import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ alwaysReplay: true });
 

@@ -2,9 +2,9 @@
  * Parts of a run with a time limit, and parts that a cancellation does not interrupt; deadlines and limits.
  */
 import { describe, expect, test } from "vitest";
-import { workflow, type Failure, type RunContext } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, start, useTestCluster } from "../../cluster-fixture.js";
+import { workflow, type Failure, type RunContext } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, failureOf, start, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

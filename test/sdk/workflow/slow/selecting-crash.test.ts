@@ -1,7 +1,7 @@
 /** A step and a message race in a select while workers die. */
 import { expect, expectTypeOf, test } from "vitest";
-import { workflow } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
 
 test("a step that ends, or a message that comes at the same moment: one wins, and the message is not lost", async () => {
   const winners = new Set<string>();

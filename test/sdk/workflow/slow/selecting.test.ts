@@ -2,9 +2,9 @@
  * Steps and branches as cases of a select: the first event wins, the others are aborted, and no message is lost.
  */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { cluster, start, until, useTestCluster } from "../../cluster-fixture.js";
+import { Failure, workflow } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { cluster, start, until, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster();
 

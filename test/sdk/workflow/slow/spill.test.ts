@@ -1,13 +1,13 @@
 /** A large input or carry is stored once, and a carry that changes is stored as its changes. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Json } from "../../../../protocol/http/responses.js";
-import { changed, changesOf } from "../../../../runs/format/values/spill.js";
-import { encrypted } from "../../../../sdk/client.js";
-import { Failure, replay, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../src/testing/testing.js";
-import { startWorker } from "../../../runs/fixture.js";
-import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import type { Json } from "../../../../protocol/http/responses.ts";
+import { changed, changesOf } from "../../../../runs/format/values/spill.ts";
+import { encrypted } from "../../../../sdk/client.ts";
+import { Failure, replay, workflow, type RunContext } from "../../../../sdk/sdk.ts";
+import { explore } from "../../../../src/testing/testing.ts";
+import { startWorker } from "../../../runs/fixture.ts";
+import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.ts";
 
 useTestCluster({ namespace: undefined });
 

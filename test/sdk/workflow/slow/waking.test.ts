@@ -1,9 +1,9 @@
 /** A run that wakes begins its step without a request, and its state still says which step may have begun. */
 import { expect, onTestFinished, test } from "vitest";
-import type { RunningData } from "../../../../runs/format/run.js";
-import type { RunContext } from "../../../../sdk/workflow/context.js";
-import { workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
+import type { RunningData } from "../../../../runs/format/run.ts";
+import type { RunContext } from "../../../../sdk/workflow/context.ts";
+import { workflow } from "../../../../sdk/sdk.ts";
+import { createTestCluster } from "../../../../src/testing/testing.ts";
 
 type Step = (name: string) => PromiseLike<unknown>;
 type Iteration = (p: RunContext, step: Step, n: number) => Promise<unknown>;

@@ -2,17 +2,17 @@
  * Compares the records of the naive model with those of the engine.
  */
 import { isDeepStrictEqual } from "node:util";
-import { chanSeen, waitersIn } from "../../../../select/channels/chan.js";
-import { dataOf } from "../../../../select/states/data.js";
-import { dueOf, keys } from "../../../../select/keys.js";
-import type { Deadline } from "../../../../select/timers/timer.js";
-import type { Chan, Need, Raw, Select, State } from "../../../../select/types.js";
-import type { Records } from "./invariants.js";
-import { entriesIn } from "../journals.js";
-import { placesOf } from "../places.js";
-import { canon, sameResult } from "../verdict.js";
-import type { ModelDeadline, ModelSelect, ModelState } from "../records.js";
-import { textOf, type World } from "../world.js";
+import { chanSeen, waitersIn } from "../../../../select/channels/chan.ts";
+import { dataOf } from "../../../../select/states/data.ts";
+import { dueOf, keys } from "../../../../select/keys.ts";
+import type { Deadline } from "../../../../select/timers/timer.ts";
+import type { Chan, Need, Raw, Select, State } from "../../../../select/types.ts";
+import type { Records } from "./invariants.ts";
+import { entriesIn } from "../journals.ts";
+import { placesOf } from "../places.ts";
+import { canon, sameResult } from "../verdict.ts";
+import type { ModelDeadline, ModelSelect, ModelState } from "../records.ts";
+import { textOf, type World } from "../world.ts";
 
 type Report = (problem: string) => void;
 

@@ -2,19 +2,19 @@
  * What must be true of the records after each entry, checked over all records. It knows the types of the records, but
  * not the engine.
  */
-import { isSharedChannel, owedLabel } from "../../../../protocol/frozen/names.js";
-import { isAbandonedHolder } from "../../../../select/leases/abandoned.js";
-import { dataInStateMax } from "../../../../select/states/data.js";
-import { historyKeys } from "../../../../select/states/history.js";
-import { dueOf, isDeadlineKey, keys } from "../../../../select/keys.js";
-import type { PendingRecord } from "../../../../select/leases/pending.js";
-import type { Pool, Ticket } from "../../../../select/limits/types.js";
-import { checkOffers, isParked, returnedIn, withoutLines } from "./offers.js";
-import { checkLimits } from "./limits.js";
-import { checkJournals } from "../journals.js";
-import { unpackAll } from "./packed.js";
-import type { Deadline } from "../../../../select/timers/timer.js";
-import type { Case, Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../../select/types.js";
+import { isSharedChannel, owedLabel } from "../../../../protocol/frozen/names.ts";
+import { isAbandonedHolder } from "../../../../select/leases/abandoned.ts";
+import { dataInStateMax } from "../../../../select/states/data.ts";
+import { historyKeys } from "../../../../select/states/history.ts";
+import { dueOf, isDeadlineKey, keys } from "../../../../select/keys.ts";
+import type { PendingRecord } from "../../../../select/leases/pending.ts";
+import type { Pool, Ticket } from "../../../../select/limits/types.ts";
+import { checkOffers, isParked, returnedIn, withoutLines } from "./offers.ts";
+import { checkLimits } from "./limits.ts";
+import { checkJournals } from "../journals.ts";
+import { unpackAll } from "./packed.ts";
+import type { Deadline } from "../../../../select/timers/timer.ts";
+import type { Case, Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../../select/types.ts";
 
 /** All records of one store, sorted by kind. Names that clients choose contain no `\0`, so keys can be split. */
 export interface Records {

@@ -4,12 +4,12 @@
  * Each value is sent once in a run, so it is in exactly one place: with its waiting sender, in a buffer, or in the
  * result of one receive.
  */
-import type { Command } from "../../../../select/command.js";
-import type { Applied } from "../../../../select/outcome.js";
-import type { Raw, Result } from "../../../../select/types.js";
-import type { Records } from "./invariants.js";
-import { demand } from "../model-error.js";
-import { textOf } from "../world.js";
+import type { Command } from "../../../../select/command.ts";
+import type { Applied } from "../../../../select/outcome.ts";
+import type { Raw, Result } from "../../../../select/types.ts";
+import type { Records } from "./invariants.ts";
+import { demand } from "../model-error.ts";
+import { textOf } from "../world.ts";
 
 const isEnd = ({ type }: { readonly type: string }) => type === "chan.deleted";
 

@@ -1,14 +1,14 @@
 /**
  * What must be true of the records of limits: the sums of each pool, and its lists, follow from tickets and places.
  */
-import { keys } from "../../../../select/keys.js";
-import { agePosition, limitsKey, listKey, positionOf } from "../../../../select/limits/lists.js";
-import { memberOf } from "../../../../select/limits/members.js";
-import { isParked } from "./offers.js";
-import { rowsOf } from "../../../../select/limits/offer.js";
-import { queueRows } from "../../../../select/limits/ticket.js";
-import { poolId, type Member, type Pool, type Ticket } from "../../../../select/limits/types.js";
-import type { State } from "../../../../select/types.js";
+import { keys } from "../../../../select/keys.ts";
+import { agePosition, limitsKey, listKey, positionOf } from "../../../../select/limits/lists.ts";
+import { memberOf } from "../../../../select/limits/members.ts";
+import { isParked } from "./offers.ts";
+import { rowsOf } from "../../../../select/limits/offer.ts";
+import { queueRows } from "../../../../select/limits/ticket.ts";
+import { poolId, type Member, type Pool, type Ticket } from "../../../../select/limits/types.ts";
+import type { State } from "../../../../select/types.ts";
 
 interface LimitRecords {
   readonly states: ReadonlyMap<string, State>;

@@ -1,10 +1,10 @@
 /**
  * What must be true of the offers of runs, of returned values, and of the rows that sort the lines at channels.
  */
-import type { Buffered } from "../../../../select/channels/chan.js";
-import { rowOf } from "../../../../select/channels/line.js";
-import { keys } from "../../../../select/keys.js";
-import type { Chan, Select, State, Waiter } from "../../../../select/types.js";
+import type { Buffered } from "../../../../select/channels/chan.ts";
+import { rowOf } from "../../../../select/channels/line.ts";
+import { keys } from "../../../../select/keys.ts";
+import type { Chan, Select, State, Waiter } from "../../../../select/types.ts";
 
 type Report = (problem: string) => void;
 

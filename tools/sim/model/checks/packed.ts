@@ -1,10 +1,10 @@
 /**
  * Packed states (select/states/packed.ts) for the checks. The model knows only separate records, so the checks unpack them.
  */
-import { dueOf, keys } from "../../../../select/keys.js";
-import { unpack, withoutParts } from "../../../../select/states/packed.js";
-import type { Deadline } from "../../../../select/timers/timer.js";
-import type { Meta, State } from "../../../../select/types.js";
+import { dueOf, keys } from "../../../../select/keys.ts";
+import { unpack, withoutParts } from "../../../../select/states/packed.ts";
+import type { Deadline } from "../../../../select/timers/timer.ts";
+import type { Meta, State } from "../../../../select/types.ts";
 
 /** Every entry is checked, and the comparison skips a state that is the same object as before. */
 const plainStates = new WeakMap<State, State>();

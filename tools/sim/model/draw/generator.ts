@@ -4,17 +4,17 @@
  * One step is one number. The command follows from that number and from what the model holds at that moment. So the
  * other steps still make sense when some are removed.
  */
-import { largeBytes } from "../../../../cluster/store/record.js";
-import type { Command, Extras, MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../../select/command.js";
-import { dataInStateMax } from "../../../../select/states/data.js";
-import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../../select/types.js";
-import type { Random } from "../../../random.js";
-import { journalOf } from "../journals.js";
-import { conditionOf, debtOf, endTraitsOf, lifeOf, referenceOf, runPartsOf, startOf, takeOf } from "./life-draws.js";
-import { chans, ids } from "./names.js";
-import { digestOf, optional, respell } from "./spelling.js";
-import type { ModelState } from "../records.js";
-import type { World } from "../world.js";
+import { largeBytes } from "../../../../cluster/store/record.ts";
+import type { Command, Extras, MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../../select/command.ts";
+import { dataInStateMax } from "../../../../select/states/data.ts";
+import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../../select/types.ts";
+import type { Random } from "../../../random.ts";
+import { journalOf } from "../journals.ts";
+import { conditionOf, debtOf, endTraitsOf, lifeOf, referenceOf, runPartsOf, startOf, takeOf } from "./life-draws.ts";
+import { chans, ids } from "./names.ts";
+import { digestOf, optional, respell } from "./spelling.ts";
+import type { ModelState } from "../records.ts";
+import type { World } from "../world.ts";
 
 /** All that a command may refer to. */
 export interface Context {

@@ -2,15 +2,15 @@
  * The random parts of commands about the life of a state: takes, limits, changes without a lock, what ends with a state,
  * debts, and references to runs.
  */
-import { present } from "../../../../protocol/frozen/present.js";
-import { owedLabel, resultChannel } from "../../../../protocol/frozen/names.js";
-import { inboxChannel } from "../../../../protocol/names.js";
-import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../../select/command.js";
-import { rawOf } from "../../../../select/json.js";
-import type { CaseSpec, Closing, Limit, Need, Take } from "../../../../select/types.js";
-import type { Random } from "../../../random.js";
-import { chans, ids, runs } from "./names.js";
-import type { ModelState } from "../records.js";
+import { present } from "../../../../protocol/frozen/present.ts";
+import { owedLabel, resultChannel } from "../../../../protocol/frozen/names.ts";
+import { inboxChannel } from "../../../../protocol/names.ts";
+import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../../select/command.ts";
+import { rawOf } from "../../../../select/json.ts";
+import type { CaseSpec, Closing, Limit, Need, Take } from "../../../../select/types.ts";
+import type { Random } from "../../../random.ts";
+import { chans, ids, runs } from "./names.ts";
+import type { ModelState } from "../records.ts";
 
 /** Three of the states can be limits. Each keeps its period, so the model knows how long a start counts. */
 const limits: readonly Need[] = [

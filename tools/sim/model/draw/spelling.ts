@@ -1,7 +1,7 @@
 /**
  * How a client writes a request: a select that is sent again, and the digest of a body.
  */
-import type { CaseSpec, Select, SelectSpec } from "../../../../select/types.js";
+import type { CaseSpec, Select, SelectSpec } from "../../../../select/types.ts";
 
 export const optional = <K extends string, V>(key: K, value: V | undefined): { readonly [key in K]?: V } =>
   (value === undefined ? {} : { [key]: value }) as { readonly [key in K]?: V };

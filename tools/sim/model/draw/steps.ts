@@ -1,8 +1,8 @@
 /**
  * One random step of a run: the next command, and how far the clock moves before it.
  */
-import type { Command } from "../../../../select/command.js";
-import type { Settings } from "../../../../select/types.js";
+import type { Command } from "../../../../select/command.ts";
+import type { Settings } from "../../../../select/types.ts";
 import {
   anonymousOf,
   bufferOf,
@@ -16,8 +16,8 @@ import {
   unlockedOf,
   withLife,
   type Context,
-} from "./generator.js";
-import { holdersOf } from "../plain.js";
+} from "./generator.ts";
+import { holdersOf } from "../plain.ts";
 
 const chans = ["x", "y", "z"] as const;
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { encodeFrame } from "../../../../../cluster/peers/frame-encoder.js";
-import { cleanUp, onCleanUp } from "../../../../cluster/cleanup.js";
-import { closed, dial, hello } from "../../../../cluster/peers/peer-dialer.js";
+import { encodeFrame } from "../../../../../cluster/peers/frame-encoder.ts";
+import { cleanUp, onCleanUp } from "../../../../cluster/cleanup.ts";
+import { closed, dial, hello } from "../../../../cluster/peers/peer-dialer.ts";
 import {
   all,
   cluster as openCluster,
@@ -16,8 +16,8 @@ import {
   timing,
   tlsWith,
   type Witness,
-} from "../../../../cluster/peers/peer-witness.js";
-import { Relay } from "../../../../cluster/peers/relay.js";
+} from "../../../../cluster/peers/peer-witness.ts";
+import { Relay } from "../../../../cluster/peers/relay.ts";
 
 afterEach(cleanUp);
 
