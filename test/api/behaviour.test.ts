@@ -1,6 +1,6 @@
 /**
  * The black-box check of the protocol, on the engine without a cluster around it. A suite is what its import registers,
- * and speaks to whatever {@link aimAt} names: test/e2e/alone/api.test.ts runs the same ones on three nodes.
+ * and speaks to whatever {@link aimAt} names: test/e2e/api.alone.test.ts runs the same ones on three nodes.
  */
 import { afterAll, beforeAll } from "vitest";
 import { aimAt } from "./behaviour/client.ts";

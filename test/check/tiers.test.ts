@@ -35,11 +35,11 @@ test(".ci/run runs each tier once, and those of other people's software only wit
 
 test.for([
   ["test/raft/random.test.ts", "quick"],
-  ["test/raft/slow/seeds.test.ts", "slow"],
-  ["test/sdk/worker/isolated/memory.test.ts", "slow:isolated"],
+  ["test/raft/seeds.slow.test.ts", "slow"],
+  ["test/sdk/worker/memory.isolated.test.ts", "slow:isolated"],
   ["test/migrations/processes/cluster.test.ts", "core"],
   ["test/e2e/tls.test.ts", "e2e"],
-  ["test/faults/alone/chaos.test.ts", "faults:alone"],
+  ["test/faults/chaos.alone.test.ts", "faults:alone"],
 ])("the folder of %s puts it into the tier %s", ([file, tier]) => {
   expect(listed).toContainEqual({ file, tier });
 });

@@ -14,7 +14,7 @@ export const budgets: Readonly<Record<WorkloadName, Counts>> = {
 };
 
 /**
- * The workloads of the benchmark, which test/bench/slow/counts.test.ts plays on a cluster in memory: the requests of client and
+ * The workloads of the benchmark, which test/bench/counts.slow.test.ts plays on a cluster in memory: the requests of client and
  * worker, the entries of the log, and the bytes of the requests.
  */
 export const benchBudgets: Readonly<Record<string, readonly [requests: number, entries: number, bytes: number]>> = {

@@ -1,4 +1,4 @@
-/** The bounds on the memory of all requests together. test/faults/alone/run-memory.test.ts has them on a small heap. */
+/** The bounds on the memory of all requests together. test/faults/run-memory.alone.test.ts has them on a small heap. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,5 +1,5 @@
 /**
- * A folder as a store. test/faults/alone/disk/folder-store.test.ts has the order of fsync and rename, and a full disk.
+ * A folder as a store. test/faults/disk/folder-store.alone.test.ts has the order of fsync and rename, and a full disk.
  */
 import {
   chmodSync,

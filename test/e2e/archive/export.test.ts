@@ -1,5 +1,5 @@
 /**
- * `slct run export` with real processes. test/cli/slow/archive.test.ts has the rules.
+ * `slct run export` with real processes. test/cli/archive.slow.test.ts has the rules.
  */
 import { once } from "node:events";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";

@@ -77,7 +77,7 @@ test("L10 a node whose log has a flipped bit does not start, and the others lose
   await expect(cluster.start("n3")).rejects.toThrow(/ended at once \(exit code [1-9].*the log is damaged/s);
   for (let n = 50; n < 60; n++) expect(await write(`a${n}`, { once: false })).toBe(201);
   for (let n = 0; n < 60; n++) expect((await cluster.call(`/state/a${n}`)).status).toBe(200);
-  // test/e2e/alone/members.test.ts shows how to replace such a node. Here the bit is flipped back.
+  // test/e2e/members.alone.test.ts shows how to replace such a node. Here the bit is flipped back.
   bytes[at] = (bytes[at] ?? 0) ^ 1;
   writeFileSync(file ?? "", bytes);
   await cluster.start("n3");
