@@ -5,7 +5,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { releaseCommand } from "../protocol/http/holds.ts";
-import { readContents } from "../cluster/backup/offline/contents.ts";
+import { readContents } from "../cluster/restore/contents.ts";
 import { checkUnused } from "../cluster/snapshots/restore.ts";
 import { options } from "../src/node/config/options.ts";
 import { sourcesOfFile } from "../src/cli/backup/values.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startCluster, type ClusterChild } from "./cluster-child.ts";
 import type { ClusterFile } from "../src/cli/local/cluster-file.ts";
-import { freeRun } from "../src/cli/local/free-ports.ts";
+import { freeRun } from "../src/node/free-ports.ts";
 import { playPingPong, repair } from "./tour/ping-pong.ts";
 import { expect, heading, note } from "./tour/stage.ts";
 import { wokenByCallback, wokenByPoll, wokenByTimer } from "./tour/wake-ups.ts";

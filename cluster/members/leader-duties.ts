@@ -14,7 +14,7 @@ import type { NodeId, RaftStatus, Term } from "../../raft/types.ts";
 import type { Given } from "../config.ts";
 import { systemEnvironment, type Environment } from "../environment.ts";
 import { conversionOf } from "../../migrations/engine-4.js";
-import type { Timers } from "../requests/deadlines/timers.ts";
+import type { Timers } from "../deadlines/timers.ts";
 import type { Committed } from "../node.ts";
 import type { Store } from "../storage.ts";
 import { Learners } from "./learners.ts";

@@ -1,6 +1,6 @@
 /** The ports that a local cluster and an embedded node choose. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freePorts } from "../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../src/node/free-ports.ts";
 
 test("a free port is above all ports that fetch refuses", async () => {
   let draws = 0;

@@ -12,7 +12,7 @@ import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.ts";
-import { freePorts, freeRun } from "../../src/cli/local/free-ports.ts";
+import { freePorts, freeRun } from "../../src/node/free-ports.ts";
 import { ProcessCluster, waitFor } from "./harness.ts";
 import { Load } from "./load.ts";
 import { agreedHash } from "./replicas.ts";

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freeRun } from "../../src/cli/local/free-ports.ts";
-import { newToken } from "../../src/cli/setup/token.ts";
+import { freeRun } from "../../src/node/free-ports.ts";
+import { newToken } from "../../src/node/new-token.ts";
 import { spawnSlct } from "./cli/command.ts";
 import { waitFor } from "./harness.ts";
 

@@ -18,7 +18,7 @@ import {
 } from "../../scripts/cluster-child.ts";
 import { openCluster } from "../../src/cli/local/cluster-file.ts";
 import { tokenHeader } from "../../src/cli/local/cluster-status.ts";
-import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../src/node/free-ports.ts";
 import { logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
 
 export interface TestResponse<T = unknown> {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../src/node/free-ports.ts";
 import { ProcessCluster, waitFor } from "./harness.ts";
 import { Load } from "./load.ts";
 import { agreedHash } from "./replicas.ts";

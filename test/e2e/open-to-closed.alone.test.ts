@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { hashOf } from "../../api/access/tokens.ts";
 import { openCluster } from "../../src/cli/local/cluster-file.ts";
-import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../src/node/free-ports.ts";
 import { mainFile } from "../../src/cli/local/node-process.ts";
 import { cleanUp } from "../cluster/cleanup.ts";
 import { exchange, head, hello } from "../cluster/peers/peer-dialer.ts";

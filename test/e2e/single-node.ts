@@ -4,7 +4,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hashOf } from "../../api/access/tokens.ts";
-import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../src/node/free-ports.ts";
 import { mainFile } from "../../src/cli/local/node-process.ts";
 import { background, scratch } from "../deploy/files.ts";
 import { waitFor } from "./harness.ts";

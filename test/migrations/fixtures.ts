@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { openCluster } from "../../src/cli/local/cluster-file.ts";
-import { freePorts } from "../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../src/node/free-ports.ts";
 import { projectDir } from "../../src/cli/local/project.ts";
 import type { Recorded } from "./contents/orders.ts";
 

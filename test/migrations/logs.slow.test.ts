@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { SegmentLog } from "../../cluster/log/segment-log.ts";
-import { Replay } from "../../cluster/backup/offline/replay.ts";
+import { Replay } from "../../cluster/restore/replay.ts";
 import { LevelStore } from "../../cluster/store/level-store.ts";
 import { openCluster } from "../../src/cli/local/cluster-file.ts";
 import { needs } from "../needs.ts";

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { addMember, openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.ts";
 import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.ts";
-import { freeRun } from "../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../src/node/free-ports.ts";
 import { addToCluster, removeFromCluster } from "../../src/cli/local/membership.ts";
 import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
 import { Connection } from "./load/connection.ts";

@@ -4,7 +4,7 @@
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
 import { apiOf } from "../../src/cli/local/node-process.ts";
-import { loopback } from "../../src/cli/local/free-ports.ts";
+import { loopback } from "../../src/node/free-ports.ts";
 import type { ChaosCluster } from "./cluster.ts";
 
 const stepMs = 100;

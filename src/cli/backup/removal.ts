@@ -1,7 +1,7 @@
 /**
  * `slct backup remove URL`: deletes the continuous backup of a cluster that no longer runs.
  */
-import { removeBackup } from "../../../cluster/backup/offline/removal.ts";
+import { removeBackup } from "../../../cluster/restore/removal.ts";
 import { openObjectStore } from "../../../cluster/object-store/open.ts";
 import { countText } from "../../../runs/views/phrase.ts";
 import { variableOf } from "../../node/config/options.ts";

@@ -2,7 +2,7 @@
  * The large values of a backup, for the commands that make, test and restore one: where they are read, where they go, and
  * what is said about those that are missing.
  */
-import { isCertain, type Contents } from "../../../cluster/backup/offline/contents.ts";
+import { isCertain, type Contents } from "../../../cluster/restore/contents.ts";
 import { forEachAhead } from "../../../cluster/backup/ahead.ts";
 import type { BackupFolder } from "../../../cluster/backup/folder.ts";
 import { attachValues, readAttached } from "../../../cluster/snapshots/attached-values.ts";

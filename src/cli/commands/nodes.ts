@@ -7,7 +7,7 @@ import type { Command } from "@commander-js/extra-typings";
 import { whole } from "../input/arguments.ts";
 import { invocationOf } from "../invocation.ts";
 import { outputOf } from "../shell.ts";
-import { newToken } from "../setup/token.ts";
+import { newToken } from "../../node/new-token.ts";
 import { addRestore } from "./backups.ts";
 
 export function addDev(program: Command): void {

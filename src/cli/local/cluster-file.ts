@@ -8,7 +8,7 @@ import { defaultLimits } from "../../../api/rules.ts";
 import { compactJson } from "../../../api/wire/json/reader.ts";
 import { readIfThere, replaceFile } from "../../../cluster/disk/directory.ts";
 import { isEmbedded } from "../../embedded/folder.ts";
-import { freePorts } from "./free-ports.ts";
+import { freePorts } from "../../node/free-ports.ts";
 
 export interface ClusterMember {
   readonly id: string;

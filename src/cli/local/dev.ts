@@ -8,7 +8,7 @@ import { ownValuesName } from "../../../cluster/disk/directory.ts";
 import { onSignal } from "../../node/signals.ts";
 import { UsageError } from "../errors.ts";
 import { openCluster, type Wanted } from "./cluster-file.ts";
-import { isFree } from "./free-ports.ts";
+import { isFree } from "../../node/free-ports.ts";
 import { runNodes, untilStopped } from "./run-nodes.ts";
 
 interface DevOptions extends Wanted {

@@ -3,7 +3,7 @@
  */
 import { addMember, dropMember, type ClusterFile, type ClusterMember } from "./cluster-file.ts";
 import { poll, tokenHeader } from "./cluster-status.ts";
-import { loopback } from "./free-ports.ts";
+import { loopback } from "../../node/free-ports.ts";
 import { apiOf } from "./node-process.ts";
 
 const requestMs = 15_000;

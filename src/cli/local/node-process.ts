@@ -8,7 +8,7 @@ import { urlHost } from "../../../api/wire/addresses.ts";
 import { ownValuesName } from "../../../cluster/disk/directory.ts";
 import { fallbackVariable, localValuesOf } from "../../node/stores.ts";
 import type { ClusterFile, ClusterMember } from "./cluster-file.ts";
-import { loopback } from "./free-ports.ts";
+import { loopback } from "../../node/free-ports.ts";
 import { builtFile } from "./project.ts";
 import type { Address } from "../../../raft/types.ts";
 

@@ -3,7 +3,7 @@
  */
 import type { ClusterFile } from "./cluster-file.ts";
 import { isReady, poll } from "./cluster-status.ts";
-import { isFree } from "./free-ports.ts";
+import { isFree } from "../../node/free-ports.ts";
 import { logTail, startNode, type NodeProcess } from "./node-process.ts";
 import { onOrphaned } from "./parent.ts";
 

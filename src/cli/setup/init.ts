@@ -11,7 +11,7 @@ import { parseSettings, type Settings } from "../../node/config/settings-file.ts
 import { machineOf } from "../input/arguments.ts";
 import { UsageError } from "../errors.ts";
 import { readText } from "../input/input.ts";
-import { newToken } from "./token.ts";
+import { newToken } from "../../node/new-token.ts";
 
 type Variables = Record<string, string | undefined>;
 export interface Options {

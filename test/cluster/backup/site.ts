@@ -11,7 +11,7 @@ import type { BackupTarget } from "../../../cluster/backup/uploader.ts";
 import { decodeEntry, stampOf } from "../../../cluster/codec.ts";
 import { isMissing } from "../../../cluster/disk/storage-error.ts";
 import type { AlarmKind, BackupStatus, StateMark } from "../../../cluster/links.ts";
-import { restoreToPoint } from "../../../cluster/backup/offline/point-in-time.ts";
+import { restoreToPoint } from "../../../cluster/restore/point-in-time.ts";
 import type { Replica } from "../../../cluster/replica.ts";
 import { inspectArchive } from "../../../cluster/snapshots/restore.ts";
 import { openObjectStore } from "../../../cluster/object-store/open.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.ts";
 import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.ts";
-import { Timers } from "../../../cluster/requests/deadlines/timers.ts";
+import { Timers } from "../../../cluster/deadlines/timers.ts";
 import { votersOf } from "../../../raft/configuration.ts";
 import { SlctError } from "../../../protocol/errors.ts";
 import { dueOf } from "../../../select/keys.ts";

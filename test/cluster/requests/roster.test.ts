@@ -1,7 +1,7 @@
 /** Workers and queues as a node sees them, from the entries of the real engine. */
 import { describe, expect, test } from "vitest";
-import { Inspector } from "../../../cluster/requests/inspection/inspector.ts";
-import { listedMax } from "../../../cluster/requests/inspection/roster.ts";
+import { Inspector } from "../../../cluster/inspection/inspector.ts";
+import { listedMax } from "../../../cluster/inspection/roster.ts";
 import { countTypes, typeRowsMax } from "../../../cluster/requests/search.ts";
 import { systemTime } from "../../../cluster/environment.ts";
 import type { QueuesOut, WorkersOut } from "../../../protocol/http/runs.ts";

@@ -1,6 +1,6 @@
 /** The timers of a leader with the real engine. Submitted commands are applied at the time of the fake clock. */
 import { expect } from "vitest";
-import { Timers } from "../../../cluster/requests/deadlines/timers.ts";
+import { Timers } from "../../../cluster/deadlines/timers.ts";
 import { keys } from "../../../select/keys.ts";
 import type { Command } from "../../../select/command.ts";
 import type { State } from "../../../select/types.ts";

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/deadlines/worker-heartbeats.ts";
+import { WorkerHeartbeats, watchedMax } from "../../../cluster/deadlines/worker-heartbeats.ts";
 import { SlctError } from "../../../protocol/errors.ts";
 import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.ts";
 import { keys } from "../../../select/keys.ts";

@@ -6,7 +6,7 @@ import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { isCertain, readContents } from "../../../cluster/backup/offline/contents.ts";
+import { isCertain, readContents } from "../../../cluster/restore/contents.ts";
 import { BackupFolder } from "../../../cluster/backup/folder.ts";
 import type { BackupKey } from "../../../cluster/backup/seal.ts";
 import { parsePeerKeys } from "../../../cluster/peers/keys.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.ts";
 import { readSettings } from "../../../src/cli/setup/init.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { waitFor } from "../harness.ts";
 import { program, slct as run } from "./command.ts";
 

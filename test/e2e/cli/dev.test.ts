@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.ts";
 import { createCluster } from "../../../src/cli/local/cluster-file.ts";
-import { freeRun, isFree } from "../../../src/cli/local/free-ports.ts";
+import { freeRun, isFree } from "../../../src/node/free-ports.ts";
 import { runAll } from "../console.ts";
 import { waitFor } from "../harness.ts";
 import { shellVariables, spawnSlct as run, type Started } from "./command.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { readIdentity } from "../../../cluster/disk/identity.ts";
 import { hashOf } from "../../../api/access/tokens.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { ProcessCluster } from "../harness.ts";
 import { program, slct as run } from "./command.ts";
 

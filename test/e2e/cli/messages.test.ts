@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { placeOf } from "../../../src/cli/settings.ts";
-import { newToken } from "../../../src/cli/setup/token.ts";
+import { newToken } from "../../../src/node/new-token.ts";
 import { ProcessCluster } from "../harness.ts";
 import { slct as run } from "./command.ts";
 

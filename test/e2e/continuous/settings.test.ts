@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../../src/node/free-ports.ts";
 import { invoke } from "../../cli/invoke.ts";
 import { spawnSlct, type Started } from "../cli/command.ts";
 import { waitFor } from "../harness.ts";

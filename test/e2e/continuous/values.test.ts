@@ -19,7 +19,7 @@ import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.ts";
 import { openObjectStore } from "../../../cluster/object-store/open.ts";
 import type { ClusterOut } from "../../../protocol/http/responses.ts";
 import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.ts";
-import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../../src/node/free-ports.ts";
 import { spawnSlct, type Started } from "../cli/command.ts";
 import { waitFor } from "../harness.ts";
 

@@ -17,7 +17,7 @@ import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
 import { background, run, scratch, shipped } from "../../deploy/files.ts";
 import { waitFor } from "../harness.ts";

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { createClient, worker, workflow } from "../../../sdk/sdk.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
 import { embed } from "../../../src/embedded/embed.ts";
 import { waitFor } from "../harness.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { worker, workflow } from "../../../sdk/sdk.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { embed, type Embedded } from "../../../src/embedded/embed.ts";
 import { logBytesMax } from "../../../src/embedded/log-file.ts";
 import { needs } from "../../needs.ts";

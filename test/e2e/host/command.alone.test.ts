@@ -2,7 +2,7 @@
  * The flags and the refusals of `slct host`. Its sessions: tokens.test.ts.
  */
 import { afterAll, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { ask, RawWorker } from "../../host/raw-worker.ts";
 import { Machine } from "./nodes.ts";
 

@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { createClient } from "../../../sdk/client.ts";
 import { workflow, worker, type Worker } from "../../../sdk/sdk.ts";
 import { ProcessCluster, waitFor } from "../harness.ts";

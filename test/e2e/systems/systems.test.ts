@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { freeRun, isFree } from "../../../src/cli/local/free-ports.ts";
+import { freeRun, isFree } from "../../../src/node/free-ports.ts";
 import { builtFile, projectDir } from "../../../src/cli/local/project.ts";
 import { createClient } from "../../../sdk/client.ts";
 import { spawnSlct } from "../cli/command.ts";

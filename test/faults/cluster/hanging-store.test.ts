@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { ValueKeyOut } from "../../../protocol/large-values.ts";
 import type { ClusterOut } from "../../../protocol/http/responses.ts";
-import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../../src/node/free-ports.ts";
 import { spawnSlct } from "../../e2e/cli/command.ts";
 import { waitFor } from "../../e2e/harness.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { isReady } from "../../../src/cli/local/cluster-status.ts";
-import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../../src/node/free-ports.ts";
 import { waitFor } from "../../e2e/harness.ts";
 import { needs } from "../../needs.ts";
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, otherwise, recv, type Client } from "../../../sdk/client.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { Outside } from "../../../tools/outside.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { courier, order } from "./dispatch-workflows.ts";

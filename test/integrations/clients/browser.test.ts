@@ -4,7 +4,7 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { openPage } from "./chromium.ts";
 import { startProxy } from "./proxies.ts";

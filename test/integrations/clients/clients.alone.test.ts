@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { EventSource } from "eventsource";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { clients } from "./clients.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { proxies, startProxy, type Proxy } from "./proxies.ts";

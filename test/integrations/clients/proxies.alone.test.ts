@@ -13,7 +13,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.ts";
 import { Cutoff } from "../../../sdk/client/http/cutoff.ts";
 import { Link } from "../../../sdk/client/http/link.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 import { proxies, startProxy, type Proxy } from "./proxies.ts";
 import { needs } from "../../needs.ts";

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "vitest";
 import { createClient } from "../../../sdk/client.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { needs } from "../../needs.ts";
 import { Stage } from "../../stories/stage.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { atPort, runAll } from "../../e2e/console.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 import { needs } from "../../needs.ts";

@@ -6,7 +6,7 @@ import { parseEnv } from "node:util";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { hashOf } from "../../../api/access/tokens.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
 import { projectDir } from "../../../src/cli/local/project.ts";
 import { waitFor } from "../../e2e/harness.ts";

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterOut } from "../../../protocol/http/responses.ts";
 import { createClient } from "../../../sdk/client.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { needs } from "../../needs.ts";
 import { slct } from "../../e2e/cli/command.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { needs } from "../../needs.ts";
 import { endpointOf, newProject, start } from "../../e2e/embedded/folders.ts";
 import { installPacked } from "../../e2e/embedded/packed.ts";

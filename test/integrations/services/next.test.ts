@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { projectDir } from "../../../src/cli/local/project.ts";
 import { start, startsOf } from "../../e2e/embedded/folders.ts";
 import { installPacked } from "../../e2e/embedded/packed.ts";

@@ -8,7 +8,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AwsClient } from "aws4fetch";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { freePorts, loopback } from "../../../src/node/free-ports.ts";
 import { waitFor } from "../../e2e/harness.ts";
 
 const startMsMax = 55_000;

@@ -2,7 +2,7 @@
  * A run of 0.4.0 was cancelled, and its refund has failed. That release has armed its removal, like that of any other run.
  */
 import { afterEach, beforeAll, describe, expect, test, vi } from "vitest";
-import { Timers } from "../../../cluster/requests/deadlines/timers.ts";
+import { Timers } from "../../../cluster/deadlines/timers.ts";
 import { VersionedMachine } from "../../../migrations/machine.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";

@@ -8,7 +8,7 @@ import { openPeers } from "../../../cluster/peers/mesh.ts";
 import { versionIn } from "../../../migrations/version.ts";
 import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.ts";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
-import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../../src/node/free-ports.ts";
 import { parseConfig } from "../../../src/node/config/config.ts";
 import { cleanUp, onCleanUp } from "../../cluster/cleanup.ts";
 import { openMember, type LocalNode } from "../../cluster/local-member.ts";

@@ -3,7 +3,7 @@
  * next to 16 others.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Timers } from "../../../cluster/requests/deadlines/timers.ts";
+import { Timers } from "../../../cluster/deadlines/timers.ts";
 import { VersionedMachine } from "../../../migrations/machine.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";

@@ -9,7 +9,7 @@ import { newestVersion } from "../../../protocol/frozen/versions.ts";
 import { createClient, type Client } from "../../../sdk/client.ts";
 import { Failure, worker, workflow } from "../../../sdk/sdk.ts";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile, startNode } from "../../../src/cli/local/node-process.ts";
 import { builtFile } from "../../../src/cli/local/project.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";

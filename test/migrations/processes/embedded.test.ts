@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import type { Client } from "../../../sdk/client.ts";
 import { typed, worker, workflow } from "../../../sdk/sdk.ts";
-import { freePorts } from "../../../src/cli/local/free-ports.ts";
+import { freePorts } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
 import type { Endpoint } from "../../../src/embedded/endpoint-file.ts";
 import { needs } from "../../needs.ts";

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
 import { builtFile } from "../../../src/cli/local/project.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";

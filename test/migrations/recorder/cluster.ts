@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import type { Client } from "../../../sdk/client.ts";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 import { agreedHash } from "../../e2e/replicas.ts";
 import { lastBegun, openReceiver, ordersOf, packs, receiverUrl, rounds, type Recorded } from "../contents/orders.ts";

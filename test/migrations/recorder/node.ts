@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { copyAsCrashed } from "../../../tools/sim/crash-copy.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { spendRate, writeLimits, writeOthers, writeStates } from "../contents/states.ts";

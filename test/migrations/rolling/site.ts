@@ -10,7 +10,7 @@ import { Agent, setGlobalDispatcher } from "undici";
 import { expect, vi } from "vitest";
 import { hashOf } from "../../../api/access/tokens.ts";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
-import { freeRun } from "../../../src/cli/local/free-ports.ts";
+import { freeRun } from "../../../src/node/free-ports.ts";
 import { builtFile } from "../../../src/cli/local/project.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { mainOf, pythonPathOf, type Version } from "./builds.ts";

@@ -5,7 +5,7 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
-import { loopback } from "../../../src/cli/local/free-ports.ts";
+import { loopback } from "../../../src/node/free-ports.ts";
 import type { Connection } from "./connection.ts";
 import { sum } from "./statistics.ts";
 import { expectResponse, freshPrefix, textOf, WrongResponse, type Workload } from "./workload.ts";

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { poll } from "../../../src/cli/local/cluster-status.ts";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { freePorts, loopback } from "../../../src/node/free-ports.ts";
 import { logTail } from "../../../src/cli/local/node-process.ts";
 import { startPeer, type PeerProcess } from "./peer-process.ts";
 

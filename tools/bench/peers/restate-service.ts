@@ -2,7 +2,7 @@
  * The service that Restate calls: `node restate-service.js HOME PORT`, where HOME has Restate's packages.
  */
 import { createServer } from "node:http2";
-import { loopback } from "../../../src/cli/local/free-ports.ts";
+import { loopback } from "../../../src/node/free-ports.ts";
 import {
   advance,
   childPageLength,

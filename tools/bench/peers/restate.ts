@@ -1,6 +1,6 @@
 /** Nodes of Restate, with replication 2 if there are several, and one service that runs in Node.js. */
 import { join, resolve } from "node:path";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { freePorts, loopback } from "../../../src/node/free-ports.ts";
 import { startWorker, type WorkerProcess } from "../workflows/worker-process.ts";
 import { install } from "./packages.ts";
 import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.ts";

@@ -3,7 +3,7 @@
  * of dialer and node. It needs no permissions, and it can also flip bits, repeat requests and cut messages short.
  */
 import { apiOf } from "../../../src/cli/local/node-process.ts";
-import { freePorts, loopback } from "../../../src/cli/local/free-ports.ts";
+import { freePorts, loopback } from "../../../src/node/free-ports.ts";
 import type { Network, NodeAddresses } from "./network.ts";
 import type { Impairment } from "./pipe.ts";
 import { Proxy, type LinkRule, type ProxyCounts } from "./proxy.ts";

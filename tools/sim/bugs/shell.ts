@@ -48,7 +48,7 @@ export const shellBugs: readonly Bug[] = [
   },
   {
     name: "timers-stop-after-failure",
-    file: "cluster/requests/deadlines/expiry.ts",
+    file: "cluster/deadlines/expiry.ts",
     find: "this.#rest = time.after(restMs, () => this.#resume());",
     replace: "this.#rest = time.after(restMs, () => undefined);",
     why: "after one failed proposal, no timer fires in this term",

@@ -2,17 +2,17 @@
  * Counts the work of all workflows for the metrics. It reads the counts of the search index and one run of each
  * workflow, so its cost does not depend on the number of runs.
  */
-import type { WorkerOut } from "../../../protocol/http/runs.ts";
-import { readHolds } from "../../../select/leases/holds.ts";
-import { holdOf } from "../../../select/leases/pending.ts";
-import { problemIn } from "../../inspect/problems.ts";
-import type { Reader } from "../../inspect/reader.ts";
-import { sinceOf } from "../../inspect/state.ts";
-import { WorkTable, type Work } from "../../inspect/work.ts";
-import { typeFor } from "../../inspect/workers.ts";
-import { pause, type Time } from "../../environment.ts";
+import type { WorkerOut } from "../../protocol/http/runs.ts";
+import { readHolds } from "../../select/leases/holds.ts";
+import { holdOf } from "../../select/leases/pending.ts";
+import { problemIn } from "../inspect/problems.ts";
+import type { Reader } from "../inspect/reader.ts";
+import { sinceOf } from "../inspect/state.ts";
+import { WorkTable, type Work } from "../inspect/work.ts";
+import { typeFor } from "../inspect/workers.ts";
+import { pause, type Time } from "../environment.ts";
 import { byType } from "./findings.ts";
-import { countAllTypes, type Readable, type TypeCount } from "../search.ts";
+import { countAllTypes, type Readable, type TypeCount } from "../requests/search.ts";
 
 /** Counts that are read without a pause: at most six of each type. */
 const rowsMax = 300;

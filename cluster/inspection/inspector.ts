@@ -2,8 +2,8 @@
  * Serves the questions of docs/reference/problems.md from this node's records. cluster/inspect/ decides what to say, and
  * this file reads the pages for it.
  */
-import { unlistedLimits } from "../../../migrations/limits.ts";
-import { SlctError } from "../../../protocol/errors.ts";
+import { unlistedLimits } from "../../migrations/limits.ts";
+import { SlctError } from "../../protocol/errors.ts";
 import type {
   FindingsOut,
   GroupOut,
@@ -13,31 +13,31 @@ import type {
   TimersOut,
   WaitOut,
   WhyOut,
-} from "../../../protocol/http/inspection.ts";
-import type { WorkerOut } from "../../../protocol/http/runs.ts";
-import type { WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.ts";
-import { traitOut } from "../../../protocol/limits.ts";
-import { placesMax } from "../../../runs/views/waiting.ts";
-import type { Command } from "../../../select/command.ts";
-import { compareKeys, dueOf, keys } from "../../../select/keys.ts";
-import { limitsKey } from "../../../select/limits/lists.ts";
-import type { Applied } from "../../../select/outcome.ts";
-import { nameOf } from "../../../select/states/history.ts";
-import type { Deadline } from "../../../select/timers/timer.ts";
-import { plainRequest, type Meta, type State } from "../../../select/types.ts";
-import type { Time } from "../../environment.ts";
-import { trafficOf, valuesOf, waitersOf } from "../../inspect/channel.ts";
-import { addToGroups } from "../../inspect/findings.ts";
-import { existing } from "../../inspect/partners.ts";
-import { Reader } from "../../inspect/reader.ts";
-import { historyOf, whyOf } from "../../inspect/state.ts";
-import { claimRows, rowsAhead } from "../../inspect/takes.ts";
-import { Traffic } from "../../inspect/traffic.ts";
-import { Workers } from "../../inspect/workers.ts";
-import type { Freshness, Inspection, Question, Reading } from "../../node.ts";
-import { unpacked } from "../journal-packing.ts";
-import { rangeOfNames, scan, type NameQuery } from "../scan.ts";
-import { listNamespaces, search, type Readable } from "../search.ts";
+} from "../../protocol/http/inspection.ts";
+import type { WorkerOut } from "../../protocol/http/runs.ts";
+import type { WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.ts";
+import { traitOut } from "../../protocol/limits.ts";
+import { placesMax } from "../../runs/views/waiting.ts";
+import type { Command } from "../../select/command.ts";
+import { compareKeys, dueOf, keys } from "../../select/keys.ts";
+import { limitsKey } from "../../select/limits/lists.ts";
+import type { Applied } from "../../select/outcome.ts";
+import { nameOf } from "../../select/states/history.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
+import { plainRequest, type Meta, type State } from "../../select/types.ts";
+import type { Time } from "../environment.ts";
+import { trafficOf, valuesOf, waitersOf } from "../inspect/channel.ts";
+import { addToGroups } from "../inspect/findings.ts";
+import { existing } from "../inspect/partners.ts";
+import { Reader } from "../inspect/reader.ts";
+import { historyOf, whyOf } from "../inspect/state.ts";
+import { claimRows, rowsAhead } from "../inspect/takes.ts";
+import { Traffic } from "../inspect/traffic.ts";
+import { Workers } from "../inspect/workers.ts";
+import type { Freshness, Inspection, Question, Reading } from "../node.ts";
+import { unpacked } from "../requests/journal-packing.ts";
+import { rangeOfNames, scan, type NameQuery } from "../requests/scan.ts";
+import { listNamespaces, search, type Readable } from "../requests/search.ts";
 import { Census } from "./census.ts";
 import { Findings } from "./findings.ts";
 import { listDefaults, useOf } from "./limit-use.ts";

@@ -4,13 +4,13 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { invariant } from "../../../protocol/frozen/invariant.ts";
-import { decodeConfiguration } from "../../../raft/configuration.ts";
-import { downloadSnapshot, LogDownload, type DownloadOptions, type Point } from "../download.ts";
-import { BackupError } from "../errors.ts";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { decodeConfiguration } from "../../raft/configuration.ts";
+import { downloadSnapshot, LogDownload, type DownloadOptions, type Point } from "../backup/download.ts";
+import { BackupError } from "../backup/errors.ts";
 import { Replay, saveArchive } from "./replay.ts";
-import { incomingName, LevelIncoming } from "../../snapshots/incoming.ts";
-import { LevelStore } from "../../store/level-store.ts";
+import { incomingName, LevelIncoming } from "../snapshots/incoming.ts";
+import { LevelStore } from "../store/level-store.ts";
 
 export interface PointInTimeOptions extends Omit<DownloadOptions, "snapshots"> {
   /** An empty directory for the records. The caller removes it. */

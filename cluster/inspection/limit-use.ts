@@ -1,22 +1,22 @@
 /**
  * Reads who uses a limit and who waits at it, and finds the limits at which an operator has stopped runs.
  */
-import { keyPart } from "../../../protocol/frozen/limits.ts";
-import { present } from "../../../protocol/frozen/present.ts";
-import type { FindingOut, KeyUseOut, TakeLimitsOut, UseOut } from "../../../protocol/http/inspection.ts";
-import { boundOut } from "../../../protocol/limits.ts";
-import { stoppedText } from "../../../runs/views/limits.ts";
-import { keys } from "../../../select/keys.ts";
-import { listKey } from "../../../select/limits/lists.ts";
-import { holdersMax } from "../../../select/limits/place.ts";
-import { poolId, type Pool } from "../../../select/limits/types.ts";
-import type { State } from "../../../select/types.ts";
-import { membersMax } from "../../inspect/problems.ts";
-import type { Reader } from "../../inspect/reader.ts";
-import { sinceOf } from "../../inspect/state.ts";
-import { useOfPool } from "../../inspect/takes.ts";
-import { rangeOfNames, scan, successor, type NameQuery } from "../scan.ts";
-import type { Readable } from "../search.ts";
+import { keyPart } from "../../protocol/frozen/limits.ts";
+import { present } from "../../protocol/frozen/present.ts";
+import type { FindingOut, KeyUseOut, TakeLimitsOut, UseOut } from "../../protocol/http/inspection.ts";
+import { boundOut } from "../../protocol/limits.ts";
+import { stoppedText } from "../../runs/views/limits.ts";
+import { keys } from "../../select/keys.ts";
+import { listKey } from "../../select/limits/lists.ts";
+import { holdersMax } from "../../select/limits/place.ts";
+import { poolId, type Pool } from "../../select/limits/types.ts";
+import type { State } from "../../select/types.ts";
+import { membersMax } from "../inspect/problems.ts";
+import type { Reader } from "../inspect/reader.ts";
+import { sinceOf } from "../inspect/state.ts";
+import { useOfPool } from "../inspect/takes.ts";
+import { rangeOfNames, scan, successor, type NameQuery } from "../requests/scan.ts";
+import type { Readable } from "../requests/search.ts";
 
 const keysShownMax = 100;
 

@@ -2,9 +2,9 @@
  * Makes a token for a client, and its line for the tokens file.
  */
 import { randomBytes } from "node:crypto";
-import { hashOf, parseTokens, writeRights, type Rights } from "../../../api/access/tokens.ts";
-import { memberIdPattern } from "../../../api/wire/addresses.ts";
-import { UsageError } from "../errors.ts";
+import { hashOf, parseTokens, writeRights, type Rights } from "../../api/access/tokens.ts";
+import { memberIdPattern } from "../../api/wire/addresses.ts";
+import { UsageError } from "../cli/errors.ts";
 
 export function newToken(name: string, given: Partial<Rights>): { readonly Token: string; readonly Line: string } {
   const rights = { read: [], write: [], metrics: false, admin: false, ...given };

@@ -5,12 +5,12 @@
  * a second time.
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
-import { SlctError } from "../../../protocol/errors.ts";
-import { covers, senderOf, type WorkerHeartbeat } from "../../../protocol/http/worker-heartbeat.ts";
-import type { Command } from "../../../select/command.ts";
-import { BySender } from "../../inspect/senders.ts";
-import type { Time } from "../../environment.ts";
-import { search, type Readable } from "../search.ts";
+import { SlctError } from "../../protocol/errors.ts";
+import { covers, senderOf, type WorkerHeartbeat } from "../../protocol/http/worker-heartbeat.ts";
+import type { Command } from "../../select/command.ts";
+import { BySender } from "../inspect/senders.ts";
+import type { Time } from "../environment.ts";
+import { search, type Readable } from "../requests/search.ts";
 
 export interface WorkerHeartbeatsOptions {
   readonly store: Readable;

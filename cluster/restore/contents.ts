@@ -1,15 +1,15 @@
 /**
  * Reads a backup file for what its records need from outside: large values, and the options that protect the data.
  */
-import { keys } from "../../../select/keys.ts";
-import { restoreKey } from "../../../select/restore.ts";
-import type { Meta, Settings } from "../../../select/types.ts";
-import { seedOf } from "../../members/cluster-mark.ts";
-import { beginsHeld, inspectArchive, type Inspected } from "../../snapshots/restore.ts";
-import { decodeRecord } from "../../store/record.ts";
-import { makerOf, ownerText, type Owner } from "../../values/names.ts";
-import { secretsOf } from "../../values/owner.ts";
-import { References, type Need } from "../../values/references.ts";
+import { keys } from "../../select/keys.ts";
+import { restoreKey } from "../../select/restore.ts";
+import type { Meta, Settings } from "../../select/types.ts";
+import { seedOf } from "../members/cluster-mark.ts";
+import { beginsHeld, inspectArchive, type Inspected } from "../snapshots/restore.ts";
+import { decodeRecord } from "../store/record.ts";
+import { makerOf, ownerText, type Owner } from "../values/names.ts";
+import { secretsOf } from "../values/owner.ts";
+import { References, type Need } from "../values/references.ts";
 
 export interface Contents extends Inspected {
   readonly owner: Owner;

@@ -5,11 +5,11 @@
  * what it finds. Where that is too much, a page looks through all states instead. Both ways find the same states in the same order, so a
  * client may get one page by one way and the next by the other.
  */
-import { waitersIn } from "../../../select/channels/chan.ts";
-import { keys } from "../../../select/keys.ts";
-import type { Chan, Meta, State } from "../../../select/types.ts";
-import type { Store } from "../../storage.ts";
-import { bytesOf, readBytesMax } from "../scan.ts";
+import { waitersIn } from "../../select/channels/chan.ts";
+import { keys } from "../../select/keys.ts";
+import type { Chan, Meta, State } from "../../select/types.ts";
+import type { Store } from "../storage.ts";
+import { bytesOf, readBytesMax } from "../requests/scan.ts";
 
 type Records = Pick<Store, "get">;
 

@@ -5,21 +5,21 @@
  * be lost. So the values are deleted only if a restored cluster has replaced it, or if the user names their store. Each
  * stays as long as another backup needs it.
  */
-import type { ObjectStore } from "../../object-store/store.ts";
-import type { Key } from "../../../protocol/large-values.ts";
-import { keys } from "../../../select/keys.ts";
-import type { Meta, Settings } from "../../../select/types.ts";
+import type { ObjectStore } from "../object-store/store.ts";
+import type { Key } from "../../protocol/large-values.ts";
+import { keys } from "../../select/keys.ts";
+import type { Meta, Settings } from "../../select/types.ts";
 import { ancestorsOf } from "./contents.ts";
-import { ahead, forEachAhead } from "../ahead.ts";
-import { readSnapshot } from "../download.ts";
-import { BackupError, ignoreBackupError } from "../errors.ts";
-import { findAll, findBackup, type Found, type Search } from "../find.ts";
-import { BackupFolder } from "../folder.ts";
-import { anchorName, backupPrefixes, proofsPrefix, type SnapshotId } from "../names.ts";
-import { hasResponse, questionName } from "../presence.ts";
-import { deleteAll } from "../retention.ts";
-import { decodeRecord } from "../../store/record.ts";
-import { listCopies } from "../../values/copies.ts";
+import { ahead, forEachAhead } from "../backup/ahead.ts";
+import { readSnapshot } from "../backup/download.ts";
+import { BackupError, ignoreBackupError } from "../backup/errors.ts";
+import { findAll, findBackup, type Found, type Search } from "../backup/find.ts";
+import { BackupFolder } from "../backup/folder.ts";
+import { anchorName, backupPrefixes, proofsPrefix, type SnapshotId } from "../backup/names.ts";
+import { hasResponse, questionName } from "../backup/presence.ts";
+import { deleteAll } from "../backup/retention.ts";
+import { decodeRecord } from "../store/record.ts";
+import { listCopies } from "../values/copies.ts";
 import {
   idOf,
   keyAt,
@@ -29,8 +29,8 @@ import {
   takenPrefixOf,
   valuesPrefixOf,
   type Owner,
-} from "../../values/names.ts";
-import { keysOfEntry, keysOfRecord } from "../../values/scan.ts";
+} from "../values/names.ts";
+import { keysOfEntry, keysOfRecord } from "../values/scan.ts";
 
 export interface Removal extends Search {
   readonly clusterId: string;

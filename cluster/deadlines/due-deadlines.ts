@@ -3,8 +3,8 @@
  * namespace the order is that of time.
  */
 import TinyQueue from "tinyqueue";
-import { namespaceOf } from "../../../protocol/frozen/names.ts";
-import type { Deadline } from "../../../select/timers/timer.ts";
+import { namespaceOf } from "../../protocol/frozen/names.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
 
 export interface Armed {
   readonly key: string;

@@ -2,12 +2,12 @@
  * Proposes the deadlines of one kind when they are due, in the order of time and with turns between namespaces. With
  * nothing due, nothing is proposed: an idle cluster writes nothing.
  */
-import { dueOf } from "../../../select/keys.ts";
-import type { Command } from "../../../select/command.ts";
-import type { Deadline } from "../../../select/timers/timer.ts";
-import type { Cancel, Time } from "../../environment.ts";
-import { failpoint } from "../../failpoint.ts";
-import type { Committed } from "../../node.ts";
+import { dueOf } from "../../select/keys.ts";
+import type { Command } from "../../select/command.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
+import type { Cancel, Time } from "../environment.ts";
+import { failpoint } from "../failpoint.ts";
+import type { Committed } from "../node.ts";
 import { Deadlines, type DeadlinesOptions } from "./deadlines.ts";
 import type { Armed } from "./due-deadlines.ts";
 

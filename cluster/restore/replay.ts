@@ -5,16 +5,16 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Entry } from "../../../raft/types.ts";
-import { VersionedMachine } from "../../../migrations/machine.ts";
-import { Applier } from "../../applier.ts";
-import { logTimeOf } from "../../assemble.ts";
-import type { Point, Records } from "../download.ts";
-import type { StateMark } from "../../links.ts";
-import { writeArchive } from "../../snapshots/archive.ts";
-import { snapshotHeader } from "../../snapshots/snapshots.ts";
-import type { LevelStore } from "../../store/level-store.ts";
-import { loadIndexes } from "../../store/load-indexes.ts";
+import type { Entry } from "../../raft/types.ts";
+import { VersionedMachine } from "../../migrations/machine.ts";
+import { Applier } from "../applier.ts";
+import { logTimeOf } from "../assemble.ts";
+import type { Point, Records } from "../backup/download.ts";
+import type { StateMark } from "../links.ts";
+import { writeArchive } from "../snapshots/archive.ts";
+import { snapshotHeader } from "../snapshots/snapshots.ts";
+import type { LevelStore } from "../store/level-store.ts";
+import { loadIndexes } from "../store/load-indexes.ts";
 
 /** After so many entries the store gets a turn to write its changes. */
 const turnEntries = 256;

@@ -2,23 +2,23 @@
  * One page of `GET /findings`: it walks through several lists of suspects, and gives each a share of the page.
  * cluster/inspect/ decides what each record is.
  */
-import type { FindingOut, FindingsOut } from "../../../protocol/http/inspection.ts";
-import { keeperLabel, markLabel } from "../../../protocol/labels.ts";
-import type { WorkerOut } from "../../../protocol/http/runs.ts";
-import { findInChan, findInState, isInDeadlock, type Survey } from "../../inspect/findings.ts";
-import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from "../../inspect/problems.ts";
-import { undeliveredOf } from "../../inspect/signals.ts";
-import { returnedOf, unreadOf } from "../../inspect/values.ts";
-import { typeFor } from "../../inspect/workers.ts";
-import { inboxPrefix } from "../../../protocol/names.ts";
-import { keys } from "../../../select/keys.ts";
-import { isEnded } from "../../../select/states/draft.ts";
-import { unreadLabel } from "../../../select/rows.ts";
-import type { Chan, State } from "../../../select/types.ts";
-import type { StateQuery } from "../../node.ts";
+import type { FindingOut, FindingsOut } from "../../protocol/http/inspection.ts";
+import { keeperLabel, markLabel } from "../../protocol/labels.ts";
+import type { WorkerOut } from "../../protocol/http/runs.ts";
+import { findInChan, findInState, isInDeadlock, type Survey } from "../inspect/findings.ts";
+import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from "../inspect/problems.ts";
+import { undeliveredOf } from "../inspect/signals.ts";
+import { returnedOf, unreadOf } from "../inspect/values.ts";
+import { typeFor } from "../inspect/workers.ts";
+import { inboxPrefix } from "../../protocol/names.ts";
+import { keys } from "../../select/keys.ts";
+import { isEnded } from "../../select/states/draft.ts";
+import { unreadLabel } from "../../select/rows.ts";
+import type { Chan, State } from "../../select/types.ts";
+import type { StateQuery } from "../node.ts";
 import { limitsWithQueues, stoppedOf } from "./limit-use.ts";
 import { examinedMax, type Pacer } from "./pacer.ts";
-import { countTypes, search, searchChans, type Readable } from "../search.ts";
+import { countTypes, search, searchChans, type Readable } from "../requests/search.ts";
 import { findStuck } from "./stuck.ts";
 
 /**

@@ -5,9 +5,9 @@
  * near. A range of keys has deadlines of several kinds, so a scan may pass over many records to find a few.
  */
 import TinyQueue from "tinyqueue";
-import { dueOf } from "../../../select/keys.ts";
-import type { Deadline } from "../../../select/timers/timer.ts";
-import type { Store } from "../../storage.ts";
+import { dueOf } from "../../select/keys.ts";
+import type { Deadline } from "../../select/timers/timer.ts";
+import type { Store } from "../storage.ts";
 import { armedOf, compareArmed, DueDeadlines, type Armed } from "./due-deadlines.ts";
 
 export interface DeadlinesOptions {

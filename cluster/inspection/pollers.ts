@@ -4,7 +4,7 @@
  * The first runs of a burst end all polls that wait. Without a share, the first worker to poll again would get the
  * rest.
  */
-import type { Time } from "../../environment.ts";
+import type { Time } from "../environment.ts";
 
 /** A worker counts for one or two of these periods. */
 const periodMs = 1000;

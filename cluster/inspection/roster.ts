@@ -2,16 +2,16 @@
  * Lists workers and queues. cluster/inspect/workers.ts remembers the workers; this file adds what the records say, and counts
  * the runs of each type with the search index.
  */
-import { prefixOf } from "../../../protocol/names.ts";
-import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../../protocol/http/runs.ts";
-import type { Reader } from "../../inspect/reader.ts";
-import { sinceOf } from "../../inspect/state.ts";
-import { typeFor, type Workers } from "../../inspect/workers.ts";
-import { keys } from "../../../select/keys.ts";
-import type { Demand } from "../../../select/types.ts";
-import type { Question } from "../../node.ts";
-import { scan } from "../scan.ts";
-import { countTypes, search, type Readable } from "../search.ts";
+import { prefixOf } from "../../protocol/names.ts";
+import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/http/runs.ts";
+import type { Reader } from "../inspect/reader.ts";
+import { sinceOf } from "../inspect/state.ts";
+import { typeFor, type Workers } from "../inspect/workers.ts";
+import { keys } from "../../select/keys.ts";
+import type { Demand } from "../../select/types.ts";
+import type { Question } from "../node.ts";
+import { scan } from "../requests/scan.ts";
+import { countTypes, search, type Readable } from "../requests/search.ts";
 
 /** The most workers or queues in one response. */
 export const listedMax = 1000;

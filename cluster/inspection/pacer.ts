@@ -1,9 +1,9 @@
 /**
  * Does the work of one inspection in steps, and lets other requests run between them.
  */
-import type { Reader } from "../../inspect/reader.ts";
-import type { Steps } from "../../../select/txn.ts";
-import type { Time } from "../../environment.ts";
+import type { Reader } from "../inspect/reader.ts";
+import type { Steps } from "../../select/txn.ts";
+import type { Time } from "../environment.ts";
 
 /** Records that one page examines closely. */
 export const examinedMax = 250;

@@ -2,12 +2,12 @@
  * Searches for the problem `stuck`: all runs that could end a wait are blocked. This file reads the queues of limits
  * for that search, and cluster/inspect/stuck.ts decides.
  */
-import type { RunProblemOut } from "../../../protocol/http/runs.ts";
-import { Holders } from "../../inspect/holders.ts";
-import { stuckOf } from "../../inspect/stuck.ts";
-import type { State, StateId } from "../../../select/types.ts";
+import type { RunProblemOut } from "../../protocol/http/runs.ts";
+import { Holders } from "../inspect/holders.ts";
+import { stuckOf } from "../inspect/stuck.ts";
+import type { State, StateId } from "../../select/types.ts";
 import type { Pacer } from "./pacer.ts";
-import type { Readable } from "../search.ts";
+import type { Readable } from "../requests/search.ts";
 
 /** The first search covers the children that a run watches at a time. The second one is rare, and confirms a problem. */
 const runsMax = { first: 300, second: 1000 } as const;

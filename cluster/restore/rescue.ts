@@ -8,20 +8,20 @@
 import { constants, existsSync } from "node:fs";
 import { access, cp, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import type { Index, NodeId, Term } from "../../../raft/types.ts";
-import { invariant } from "../../../protocol/frozen/invariant.ts";
-import { ownValuesName } from "../../disk/directory.ts";
-import { readIdentity, type Identity } from "../../disk/identity.ts";
-import { lockDirectory, lockName, type DirectoryLock } from "../../disk/lock.ts";
-import { lostAndFound } from "../../disk/owner.ts";
-import { scratchPrefix } from "../../disk/scratch.ts";
-import { StorageError } from "../../disk/storage-error.ts";
-import { SegmentLog } from "../../log/segment-log.ts";
-import { firstConfiguration } from "../../members/configuration.ts";
+import type { Index, NodeId, Term } from "../../raft/types.ts";
+import { invariant } from "../../protocol/frozen/invariant.ts";
+import { ownValuesName } from "../disk/directory.ts";
+import { readIdentity, type Identity } from "../disk/identity.ts";
+import { lockDirectory, lockName, type DirectoryLock } from "../disk/lock.ts";
+import { lostAndFound } from "../disk/owner.ts";
+import { scratchPrefix } from "../disk/scratch.ts";
+import { StorageError } from "../disk/storage-error.ts";
+import { SegmentLog } from "../log/segment-log.ts";
+import { firstConfiguration } from "../members/configuration.ts";
 import { Replay, saveArchive } from "./replay.ts";
-import { openStore } from "../../snapshots/open-store.ts";
-import type { LogStore } from "../../storage.ts";
-import type { LevelStore } from "../../store/level-store.ts";
+import { openStore } from "../snapshots/open-store.ts";
+import type { LogStore } from "../storage.ts";
+import type { LevelStore } from "../store/level-store.ts";
 
 /** The end of the log. Of several survivors, the one with the highest term, then index, has the most. */
 export interface Rescued {
