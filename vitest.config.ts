@@ -1,8 +1,6 @@
+/** The four projects of the tests. The name of a file, or its folder, decides its project: CONTRIBUTING.md. */
 import { availableParallelism } from "node:os";
-import { defineConfig } from "vitest/config";
-import { cpuReporter } from "./test/cpu-report.ts";
-import { LongFilesFirst } from "./test/long-files.ts";
-import { globsOf, tiers } from "./test/tiers.ts";
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
@@ -21,30 +19,46 @@ delete process.env["SLCT_TEST_WITHOUT"];
 const authorities = process.env["NODE_EXTRA_CA_CERTS"];
 delete process.env["NODE_EXTRA_CA_CERTS"];
 
-// By default one core is left over, which is half of a small machine. The projects would override the flag.
-const flag = process.argv.find((word) => word.startsWith("--maxWorkers="));
-const maxWorkers = flag === undefined ? availableParallelism() : Number(flag.split("=")[1]);
+const slow = ["test/**/*.slow.test.ts"];
+const alone = ["test/**/*.alone.test.ts"];
+/** These only compute, but each needs a process of its own. */
+const isolated = ["test/**/*.isolated.test.ts", "test/check/*.test.ts"];
+const real = ["test/{e2e,faults,integrations}/**/*.test.ts", "test/migrations/{processes,rolling}/*.test.ts"];
 
-const projects = tiers.map((tier, at) => ({
-  resolve,
-  test: {
-    name: tier.name,
-    include: globsOf(tier),
-    exclude: tiers.slice(0, at).flatMap(globsOf),
-    provide: { excused, authorities },
-    setupFiles: ["test/cpu-time.ts", "test/setup.ts"],
-    isolate: tier.runs !== "shared",
-    ...(tier.runs === "alone" ? { fileParallelism: false } : { maxWorkers }),
-    // Far more than any test takes: on a busy machine nothing is to fail for being slow.
-    testTimeout: tier.onlyComputes ? 900_000 : 180_000,
-    hookTimeout: tier.onlyComputes ? 900_000 : 60_000,
-    // All tiers use the same modules, which are then compiled only once.
-    fsModuleCache: true,
-  },
-}));
+/** The tests with real processes that every change has to pass. `--mode core` leaves out the others. */
+const core = {
+  real: [
+    "test/e2e/deploy/packages.test.ts",
+    "test/e2e/sdk/{commonjs,tutorial}.test.ts",
+    "test/faults/crash-sites.test.ts",
+    "test/integrations/clients/python-{packages,workflows}*.test.ts",
+    "test/migrations/processes/*.test.ts",
+  ],
+  alone: ["test/e2e/readme.alone.test.ts", "test/faults/sdk/sdk-storm.alone.test.ts"],
+};
 
-// `.ci/run` asks for a report by its file. The flag `--reporter` would replace the other reporters.
-const writesReport = process.argv.some((word) => word.startsWith("--outputFile.json="));
-const reporters = [cpuReporter, "default", ...(writesReport ? ["json"] : [])];
-
-export default defineConfig({ test: { projects, reporters, sequence: { sequencer: LongFilesFirst } } });
+export default defineConfig(({ mode }) => {
+  const isCore = mode === "core";
+  const project = (name: string, own: TestProjectInlineConfiguration["test"]): TestProjectInlineConfiguration => ({
+    resolve,
+    test: {
+      name,
+      provide: { excused, authorities, isCore },
+      setupFiles: ["test/setup.ts"],
+      // Far more than any test takes: on a busy machine nothing is to fail for being slow.
+      testTimeout: name === "slow" ? 900_000 : 300_000,
+      hookTimeout: name === "slow" ? 900_000 : 60_000,
+      // All projects use the same modules, which are then compiled only once.
+      fsModuleCache: true,
+      ...own,
+    },
+  });
+  const projects = [
+    project("quick", { include: ["test/**/*.test.ts"], exclude: [slow, alone, isolated, real].flat(), isolate: false }),
+    project("slow", { include: slow, isolate: false }),
+    project("processes", { include: [...(isCore ? core.real : real), ...isolated], exclude: alone }),
+    project("alone", { include: isCore ? core.alone : alone, fileParallelism: false }),
+  ];
+  // By default one core is left over, which is half of a small machine.
+  return { test: { projects, maxWorkers: availableParallelism() } };
+});

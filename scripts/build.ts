@@ -36,7 +36,7 @@ const define = { "import.meta.url": "undefined" };
 const modules = { format: "esm", outdir: "dist", sourcemap: true } as const;
 
 /** A bundle shares the state of these with src/main.ts and the chaos tool. */
-const shared = ["src/node/signals.js", "cluster/failpoint.js"];
+const shared = ["src/node/signals.ts", "cluster/failpoint.ts"];
 
 /** These programs are bundled, because loading 400 modules one by one takes a third of a node's start, and most of a command. */
 const programs: readonly Program[] = [
@@ -46,10 +46,10 @@ const programs: readonly Program[] = [
     // These execute workflows, and the SDK tells its own frames from those of a workflow by their files.
     unbundled: [
       ...shared,
-      "sdk/sdk.js",
-      "src/host/program.js",
-      "src/cli/local/demo.js",
-      "src/testing/server/server.js",
+      "sdk/sdk.ts",
+      "src/host/program.ts",
+      "src/cli/local/demo.ts",
+      "src/testing/server/server.ts",
     ],
     splitting: true,
   },
@@ -163,8 +163,14 @@ async function transpile(
     target: "node26",
     write: false,
   });
-  for (const { path, text } of outputFiles) writeIfChanged(path, Buffer.from(edit(text, path)));
+  for (const { path, text } of outputFiles)
+    writeIfChanged(path, Buffer.from(edit(path.endsWith(".js") ? withBuiltEndings(text) : text, path)));
   return outputFiles.map(({ path }) => path);
+}
+
+/** Both endings have one length, so the source maps stay right. */
+function withBuiltEndings(text: string): string {
+  return text.replace(/((?:from |import |import\(|require\()"\.\.?\/[^"]*)\.ts"/g, '$1.js"');
 }
 
 function copyOf(name: string): string {

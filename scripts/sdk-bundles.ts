@@ -78,7 +78,7 @@ function link(from: string, to: string): string {
 
 /** Lets a bundle import the other bundle and the modules that stay apart, instead of copying them. */
 function borders(root: string, bundle: string, members: ReadonlyMap<string, Member>): Plugin {
-  const sourceOf = (file: string) => relative(root, file).replaceAll(sep, "/").replace(/js$/, "ts");
+  const sourceOf = (file: string) => relative(root, file).replaceAll(sep, "/");
   return {
     name: "borders",
     setup(bundler) {

@@ -13,6 +13,8 @@ declare module "vitest" {
     excused: string[];
     /** `NODE_EXTRA_CA_CERTS`, which the tests do not inherit. */
     authorities: string | undefined;
+    /** Vitest runs with `--mode core`, as in `.ci/run` without `--all`. */
+    isCore: boolean;
   }
 }
 

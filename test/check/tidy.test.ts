@@ -23,34 +23,34 @@ function check(rule: (source: Source) => string[], offender: { path: string; tex
 
 describe("imports", () => {
   test("follow the matrix", () => {
-    check(violations, { path: "raft/x.ts", text: `import { a } from "../protocol/errors.js";` });
-    check(violations, { path: "select/x.ts", text: `import type { a } from "../raft/types.js";` });
-    check(violations, { path: "cluster/x.ts", text: `import { a } from "../src/config.js";` });
+    check(violations, { path: "raft/x.ts", text: `import { a } from "../protocol/errors.ts";` });
+    check(violations, { path: "select/x.ts", text: `import type { a } from "../raft/types.ts";` });
+    check(violations, { path: "cluster/x.ts", text: `import { a } from "../src/config.ts";` });
     check(violations, { path: "protocol/x.ts", text: `import { a } from "ajv";` });
-    check(violations, { path: "sdk/session/x.ts", text: `import type { a } from "../client/clock.js";` });
-    check(violations, { path: "sdk/worker/x.ts", text: `import { a } from "../interpreter/commit.js";` });
-    check(violations, { path: "sdk/workflow/x.ts", text: `import { a } from "../interpreter/for-worker.js";` });
-    check(violations, { path: "protocol/x.ts", text: `import type { a } from "../runs/format/run.js";` });
-    check(violations, { path: "runs/format/x.ts", text: `import type { a } from "../views/summary.js";` });
-    check(violations, { path: "runs/views/x.ts", text: `import type { a } from "../rules/settle.js";` });
-    check(violations, { path: "runs/rules/x.ts", text: `import type { a } from "../requests/read.js";` });
-    check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });
+    check(violations, { path: "sdk/session/x.ts", text: `import type { a } from "../client/clock.ts";` });
+    check(violations, { path: "sdk/worker/x.ts", text: `import { a } from "../interpreter/commit.ts";` });
+    check(violations, { path: "sdk/workflow/x.ts", text: `import { a } from "../interpreter/for-worker.ts";` });
+    check(violations, { path: "protocol/x.ts", text: `import type { a } from "../runs/format/run.ts";` });
+    check(violations, { path: "runs/format/x.ts", text: `import type { a } from "../views/summary.ts";` });
+    check(violations, { path: "runs/views/x.ts", text: `import type { a } from "../rules/settle.ts";` });
+    check(violations, { path: "runs/rules/x.ts", text: `import type { a } from "../requests/read.ts";` });
+    check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.ts";` });
   });
 
   test.for([
-    ["select/states/x.ts", "../../runs/views/waiting.js"],
-    ["select/x.ts", "../cluster/inspect/problems.js"],
-    ["protocol/frozen/x.ts", "../duration.js"],
-    ["cluster/applier.ts", "../protocol/names.js"],
-    ["cluster/members/configuration.ts", "../inspect/state.js"],
+    ["select/states/x.ts", "../../runs/views/waiting.ts"],
+    ["select/x.ts", "../cluster/inspect/problems.ts"],
+    ["protocol/frozen/x.ts", "../duration.ts"],
+    ["cluster/applier.ts", "../protocol/names.ts"],
+    ["cluster/members/configuration.ts", "../inspect/state.ts"],
   ] as const)("of what replicas compute are frozen: %s cannot import %s", ([path, target]) => {
     expect(violations(parseSource(path, `import { a } from "${target}";`))).toHaveLength(1);
   });
 
   test("have no cycles", () => {
     const pair = [
-      parseSource("raft/a.ts", `import "./b.js";`),
-      parseSource("raft/b.ts", `export { c } from "./a.js";`),
+      parseSource("raft/a.ts", `import "./b.ts";`),
+      parseSource("raft/b.ts", `export { c } from "./a.ts";`),
     ];
     expect(cycles(pair)).toEqual(["raft/a.ts → raft/b.ts → raft/a.ts"]);
     expect(cycles(sources)).toEqual([]);
@@ -69,7 +69,7 @@ describe("imports", () => {
         .map((node) => `${path}:${lineOf(tree, node)}`);
     };
     check(rule, { path: "api/x.ts", text: `export default function f() {}` });
-    check(rule, { path: "api/x.ts", text: `export * from "./y.js";` });
+    check(rule, { path: "api/x.ts", text: `export * from "./y.ts";` });
   });
 });
 

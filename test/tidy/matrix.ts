@@ -33,13 +33,15 @@ const seams = /^cluster\/(node|replica-context|links|storage|environment|config|
 /** A room of `cluster/` sees itself, the seams, and these other rooms. */
 const rooms: Readonly<Record<string, readonly string[]>> = {
   disk: [],
-  requests: ["inspect"],
+  deadlines: ["inspect", "requests"],
+  inspection: ["inspect", "requests"],
+  requests: ["inspect", "deadlines", "inspection"],
   callbacks: [],
   health: [],
   log: ["disk"],
   store: ["disk", "inspect"],
   peers: ["disk"],
-  members: ["disk", "requests", "health"],
+  members: ["disk", "deadlines", "requests", "health"],
   snapshots: ["disk", "log", "store", "peers", "members"],
   backup: ["store", "peers", "health", "snapshots"],
   values: ["store", "requests", "backup"],
@@ -105,7 +107,7 @@ export const matrix: readonly Row[] = [
     isClosed: true,
   },
   // These work on the files of a node that does not run, so they put the rooms together themselves.
-  { from: within("cluster/backup/offline"), may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
+  { from: within("cluster/restore"), may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
   ...clusterRows,
   { from: seams, may: [seams, ...outsideOfCluster], mayTypes: clusterTypes },
   { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },

@@ -1,7 +1,7 @@
 /**
  * The source files of the project as syntax trees, and what they import: ground for the tidy test.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import ts from "typescript";
 
@@ -97,7 +97,5 @@ function isTypeOnly(clause: ts.ImportClause | undefined): boolean {
 }
 
 function resolve(from: string, specifier: string): string {
-  if (!specifier.startsWith(".")) return specifier;
-  const path = posix.join(posix.dirname(from), specifier).replace(/\.js$/, ".ts");
-  return existsSync(join(root, `${path}x`)) ? `${path}x` : path;
+  return specifier.startsWith(".") ? posix.join(posix.dirname(from), specifier) : specifier;
 }

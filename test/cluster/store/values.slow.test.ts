@@ -6,13 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { LevelRecords } from "../../../cluster/store/level-records.ts";
-import {
-  decodeRecord,
-  encodeBytesHead,
-  encodeRecord,
-  largeBytes,
-  StateHash,
-} from "../../../cluster/store/record.ts";
+import { decodeRecord, encodeBytesHead, encodeRecord, largeBytes, StateHash } from "../../../cluster/store/record.ts";
 import { LevelStore } from "../../../cluster/store/level-store.ts";
 import type { StorageError } from "../../../cluster/disk/storage-error.ts";
 import { frameBytes, frameHead } from "../../../cluster/store/value-files/reader.ts";

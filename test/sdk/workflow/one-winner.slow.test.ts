@@ -2,15 +2,7 @@
  * A value whose send has succeeded reaches workflow code once, is back in its channel, or is listed.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import {
-  channel,
-  encrypted,
-  Failure,
-  typed,
-  workflow,
-  type AnyDefinition,
-  type RunContext,
-} from "../../../sdk/sdk.ts";
+import { channel, encrypted, Failure, typed, workflow, type AnyDefinition, type RunContext } from "../../../sdk/sdk.ts";
 import { cluster, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
