@@ -1,4 +1,4 @@
-"""Queries from the Python client. The language itself is tested in test/runs/queries.test.ts."""
+"""Queries from the Python client. The language itself is tested in test/runs/queries.slow.test.ts."""
 
 import asyncio
 
