@@ -1,6 +1,8 @@
 /**
  * A worker: a session that polls, with its driver, its name and its heartbeats.
  */
+// The declarations bring this library, so that a project without it compiles too.
+/// <reference lib="esnext.disposable" preserve="true" />
 import { assemble, type Identity } from "./assemble.ts";
 import { clientOf, uniqueName } from "./connection.ts";
 import type { Measured } from "./telemetry/metrics.ts";
@@ -17,6 +19,8 @@ export interface Worker {
   stop(): Promise<void>;
   /** Resolves when the worker has stopped. */
   readonly stopped: Promise<void>;
+  /** Calls `stop`, so that `await using running = worker(…)` stops the worker at the end of its block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -51,6 +55,7 @@ export function worker(options: WorkerOptions): Worker {
       workerHeartbeat?.stop();
       runtime.reports.end(started);
     }),
+    [Symbol.asyncDispose]: () => started.stop(),
   };
   runtime.reports.begin(started);
   // The first poll waits until the caller has the worker, the service would notice a crash, and the cluster has the

@@ -3,6 +3,8 @@
  *
  * This file and its imports run inside the user's program, and may be bundled with it. So they load no code of the node.
  */
+// The declarations bring this library, so that a project without it compiles too.
+/// <reference lib="esnext.disposable" preserve="true" />
 import { resolve } from "node:path";
 import { createClient, type Client, type ClientOptions, type RetryOptions } from "../../sdk/client.ts";
 import { moveClient } from "../../sdk/client/http/target.ts";
@@ -45,6 +47,8 @@ export interface Embedded {
    * Without this call the node stops 10 seconds after the program.
    */
   readonly close: () => Promise<void>;
+  /** Calls `close`, for `await using node = await embed(…)`. A worker that is declared after the node stops before it. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -83,7 +87,7 @@ export async function embed(options: EmbedOptions = {}): Promise<Embedded> {
     const client = createClient({ ...clientOptions, retry, endpoints: use.endpoint(), token: use.token });
     use.follow((address) => moveClient(client, address));
     await reviewHolds(client, resolve(dir), release);
-    const embedded = { client, close: use.close };
+    const embedded = { client, close: use.close, [Symbol.asyncDispose]: use.close };
     // These two are not enumerable, so that a log line with the whole object does not show the token.
     return Object.defineProperties(embedded, {
       endpoint: { get: use.endpoint },

@@ -187,6 +187,8 @@ export class TestCluster {
       },
       stop: () => inner.stop(),
       stopped: inner.stopped,
+      // A killed worker gets no more responses, so its stop might never end.
+      [Symbol.asyncDispose]: async () => (life.signal.aborted ? undefined : inner.stop()),
       kill: () => {
         this.#workers.delete(started);
         this.#clocks.delete(clock);
@@ -304,6 +306,11 @@ export class TestCluster {
     await Promise.resolve();
   }
 
+  /** Calls {@link close}, so that `await using cluster = createTestCluster()` ends the cluster with its test. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #awaitedRuns(): number {
     let running = 0;
     for (const [one, clock] of this.#workers) running += clock.awaited(one.running);
@@ -364,7 +371,7 @@ export class TestCluster {
 /**
  * Makes a cluster for one test: the production engine and HTTP API, without disk, Raft and real time.
  * ```ts
- * const cluster = createTestCluster({ seed: 7 });
+ * await using cluster = createTestCluster({ seed: 7 });
  * cluster.worker({ workflows: [order] });
  * const started = await cluster.client.start(order, { pizza: "margherita" });
  * await cluster.advance("3 days");

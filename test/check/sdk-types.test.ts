@@ -199,6 +199,16 @@ describe("the types of the platform are those of the project", () => {
   });
 });
 
+test.each([
+  ["sdk", "worker", "worker({ workflows: [] })"],
+  ["testing", "createTestCluster", "createTestCluster()"],
+  ["embedded", "embed", "await embed()"],
+])("`await using` takes the result of slct/%s, even if `lib` lacks ESNext.Disposable", (module, name, call) => {
+  const program = `import { ${name} } from "slct/${module}"; await using one = ${call};`;
+  const files = { "package.json": `{ "type": "module" }`, "program.ts": program };
+  expect(compile(files, { module: "nodenext", lib: ["es2023"], types: [], noEmit: true }).errors).toEqual([]);
+});
+
 test("W49 no declaration has a typed array with a type argument, which TypeScript knows since 5.7", () => {
   const dist = new URL("../../dist/", import.meta.url);
   const files = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((name) =>

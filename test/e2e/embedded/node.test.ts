@@ -255,3 +255,16 @@ test("the log stays bounded while the node runs", async () => {
   expect(readFileSync(`${log}.1`, "utf8")).toContain('"event":"serving"');
   expect(readFileSync(log, "utf8")).toMatch(/^\{[^]*"event":"stopped"/);
 });
+
+test("`await using` stops the worker, and then the node", async () => {
+  const { dir } = newProject();
+  const greet = workflow("greet", { version: 1 }, async () => "hello");
+  let pid: number;
+  {
+    await using node = await embed({ dir });
+    await using _ = worker({ workflows: [greet], client: node.client });
+    pid = endpointOf(dir).pid;
+    expect(await (await node.client.start(greet)).result()).toBe("hello");
+  }
+  await waitFor("the end of the node", () => !isRunning(pid), 5000);
+});
