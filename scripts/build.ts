@@ -1,14 +1,24 @@
 /**
- * Builds the product into dist/, and the SDK also into commonjs/. It checks no types: `npm run check` does.
- *
- * `--declarations` adds the type declarations of the SDK, which take most of the time. `--tools` adds tools/ (the
- * simulator, the chaos tool, the benchmark), and the programs that tests start.
+ * Builds the product into dist/, and the SDK also as CommonJS into dist/commonjs/. It checks no types: `npm run types` does.
+ * Scripts, tools and tests run from their source, and are not built.
  */
 import { execFile } from "node:child_process";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
 import { dirname, join, posix, relative, sep } from "node:path";
-import { parseArgs, promisify } from "node:util";
+import { promisify } from "node:util";
 import { build, type BuildOptions, type Plugin } from "esbuild";
+import { buildUnlessCurrent } from "./build-stamp.ts";
 import { builtPath, bundleFolder, planSdkBundles } from "./sdk-bundles.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -24,9 +34,11 @@ const product = [
   "select",
   "src",
   "examples",
-  "scripts",
 ];
-const { values: flags } = parseArgs({ options: { declarations: { type: "boolean" }, tools: { type: "boolean" } } });
+const commonjs = "dist/commonjs";
+
+/** Besides the product, these decide what the build writes. */
+const otherInputs = ["package.json", "package-lock.json", "tsconfig.json", "tsconfig.declarations.json"];
 
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
 const footer = { js: `module.exports = Object.defineProperty({ ...module.exports }, "__esModule", { value: true });` };
@@ -68,7 +80,7 @@ const chunkPrefix = "chunk-";
 const openapi = "api/openapi.json";
 
 /**
- * These packages have no CommonJS, and Jest cannot require their modules. So commonjs/ gets a copy of each, with its
+ * These packages have no CommonJS, and Jest cannot require their modules. So dist/commonjs/ gets a copy of each, with its
  * licence and the exports of these paths.
  */
 const copied = [
@@ -77,29 +89,38 @@ const copied = [
   { name: "@marcbachmann/cel-js", licence: "LICENSE", paths: ["", "/evaluator"] },
 ];
 
-const folders = flags.tools ? [...product, "tools", "test"] : product;
-for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
-const sdk = await planSdkBundles(root);
-await Promise.all([
-  flags.declarations && declare(),
-  transpile(
-    folders.flatMap(sourcesIn).filter((path) => !sdk.stubs.has(path) && !programs.some(({ entry }) => entry === path)),
-    modules,
-  ),
-  ...sdk.builds.map((options) => transpile([], { ...options, format: "esm", sourcemap: true })),
-  ...programs.map(bundle),
-  sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define }, withCopies)),
-  ...copied.map(copyPackage),
-  promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
-]);
-for (const [source, text] of sdk.stubs) {
-  writeIfChanged(join(root, builtPath(source)), Buffer.from(text));
-  rmSync(join(root, `${builtPath(source)}.map`), { force: true });
+await buildUnlessCurrent({
+  root,
+  inputs: () => [...[...product, "console", "scripts"].flatMap(filesIn), ...otherInputs],
+  outputs: () => [...product, "console", "commonjs"].flatMap((folder) => filesIn(`dist/${folder}`)),
+  run: buildAll,
+});
+
+async function buildAll(): Promise<void> {
+  for (const folder of product) for (const outDir of ["dist", commonjs]) removeOrphans(outDir, folder);
+  const sdk = await planSdkBundles(root);
+  const isBundled = (path: string) => sdk.stubs.has(path) || programs.some(({ entry }) => entry === path);
+  const unbundled = product.flatMap(sourcesIn).filter((path) => !isBundled(path));
+  const asCommonjs = { format: "cjs", outdir: commonjs, footer, define } as const;
+  await Promise.all([
+    declare(),
+    transpile(unbundled, modules),
+    ...sdk.builds.map((options) => transpile([], { ...options, format: "esm", sourcemap: true })),
+    ...programs.map(bundle),
+    sdkSources().then((sources) => transpile(sources, asCommonjs, withCopies)),
+    ...copied.map(copyPackage),
+    promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
+  ]);
+  for (const [source, text] of sdk.stubs) {
+    writeIfChanged(join(root, builtPath(source)), Buffer.from(text));
+    rmSync(join(root, `${builtPath(source)}.map`), { force: true });
+  }
+  for (const outDir of ["dist", commonjs])
+    writeIfChanged(join(root, outDir, openapi), readFileSync(join(root, openapi)));
+  writeIfChanged(join(root, commonjs, "package.json"), Buffer.from(JSON.stringify({ type: "commonjs" })));
+  // npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
+  chmodSync(join(root, "dist/src/main.js"), 0o755);
 }
-for (const outDir of ["dist", "commonjs"])
-  writeIfChanged(join(root, outDir, openapi), readFileSync(join(root, openapi)));
-// npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
-chmodSync(join(root, "dist/src/main.js"), 0o755);
 
 /** Paths from the root, with `/`. */
 function filesIn(folder: string): string[] {
@@ -108,10 +129,10 @@ function filesIn(folder: string): string[] {
   return names.map((name) => posix.join(folder, ...name.split(sep)));
 }
 
-/** The frozen engines of migrations/ are JavaScript. tools/site/ has only the packages of the site's generator. */
+/** The frozen engines of migrations/ are JavaScript. */
 function sourcesIn(folder: string): string[] {
   return filesIn(folder).filter(
-    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !/\.test\.ts$|^tools\/site\//.test(path),
+    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !path.endsWith(".test.ts"),
   );
 }
 
@@ -174,7 +195,7 @@ function withBuiltEndings(text: string): string {
 }
 
 function copyOf(name: string): string {
-  return join(root, "commonjs/packages", `${posix.basename(name)}.js`);
+  return join(root, commonjs, "packages", `${posix.basename(name)}.js`);
 }
 
 async function copyPackage({ name, licence, paths }: (typeof copied)[number]): Promise<void> {
@@ -227,16 +248,19 @@ function inPlace({ entry, unbundled }: Program): Plugin {
 
 /** The declarations of both builds are the same; the package.json above a file makes it ESM or CommonJS. */
 async function declare(): Promise<void> {
-  const tsc = [join(root, "node_modules/typescript/bin/tsc"), "--project", "tsconfig.declarations.json"];
-  await promisify(execFile)(process.execPath, tsc, { cwd: root });
-  for (const path of product.flatMap((folder) => filesIn(`dist/${folder}`)))
-    if (path.endsWith(".d.ts")) cpSync(join(root, path), join(root, path.replace("dist", "commonjs")));
+  using written = mkdtempDisposableSync(join(tmpdir(), "slct-declarations-"));
+  const tsc = [join(root, "node_modules/typescript-native/bin/tsc"), "--project", "tsconfig.declarations.json"];
+  await promisify(execFile)(process.execPath, [...tsc, "--outDir", written.path], { cwd: root });
+  for (const path of globSync("**/*.d.ts", { cwd: written.path })) {
+    const text = withBuiltEndings(readFileSync(join(written.path, path), "utf8"));
+    for (const outDir of ["dist", commonjs]) writeIfChanged(join(root, outDir, path), Buffer.from(text));
+  }
 }
 
 /** Removes the output of source files that were deleted or renamed. */
 function removeOrphans(outDir: string, folder: string): void {
   for (const path of filesIn(`${outDir}/${folder}`)) {
-    const name = /^[^/]+\/(.+)\.(d\.ts|js|js\.map)$/.exec(path)?.[1];
+    const name = /^(.+?)\.(d\.ts|js|js\.map)$/.exec(posix.relative(outDir, path))?.[1];
     const hasSource = ["ts", "js"].some((ending) => existsSync(join(root, `${name}.${ending}`)));
     if (name !== undefined && !hasSource && !isChunk(path) && posix.dirname(path) !== bundleFolder)
       rmSync(join(root, path), { force: true });

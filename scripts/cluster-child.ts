@@ -2,8 +2,8 @@
  * Runs the cluster script as a child process, for the tour and the end-to-end tests.
  */
 import { spawn, type ChildProcess } from "node:child_process";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { builtFile } from "../src/cli/local/project.ts";
 
 export interface RunningMember {
   readonly id: string;
@@ -31,7 +31,7 @@ export interface Ended {
   readonly signal: string | null;
 }
 
-export const clusterScript = builtFile("scripts/cluster.js");
+export const clusterScript = join(import.meta.dirname, "cluster.ts");
 
 /**
  * Starts the script and waits for READY. The script itself gives up after 60 s.

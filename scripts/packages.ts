@@ -43,15 +43,14 @@ rmSync(packages, { recursive: true, force: true });
 mkdirSync(application, { recursive: true });
 for (const folder of ["migrations/runs", "protocol", "runs", "sdk"].flatMap((name) => [
   `dist/${name}`,
-  `commonjs/${name}`,
+  `dist/commonjs/${name}`,
 ]))
   cpSync(join(projectDir, folder), join(application, folder), { recursive: true, filter: needsNoPackage });
-for (const file of ["LICENSE", "commonjs/package.json"]) cpSync(join(projectDir, file), join(application, file));
+for (const file of ["LICENSE", "dist/commonjs/package.json"]) cpSync(join(projectDir, file), join(application, file));
 writeFileSync(join(application, "README.md"), readme);
 const whole = JSON.parse(readFileSync(join(projectDir, "package.json"), "utf8")) as Manifest;
 writeFileSync(join(application, "package.json"), JSON.stringify(manifest(whole), null, 2));
 
-// `prepare` would build again.
 const options = ["--ignore-scripts", "--silent", "--json", "--pack-destination", packages];
 const report = execFileSync("npm", ["pack", projectDir, application, ...options], {
   encoding: "utf8",

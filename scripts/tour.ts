@@ -5,6 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { endWithParent } from "../src/cli/local/parent.ts";
 import { startCluster, type ClusterChild } from "./cluster-child.ts";
 import type { ClusterFile } from "../src/cli/local/cluster-file.ts";
 import { freeRun } from "../src/node/free-ports.ts";
@@ -41,6 +42,7 @@ async function play(dir: string, scripts: ClusterChild[]): Promise<void> {
 const dir = mkdtempSync(join(tmpdir(), "slct-tour-"));
 const scripts: ClusterChild[] = [];
 const begin = performance.now();
+endWithParent();
 try {
   await play(dir, scripts);
   rmSync(dir, { recursive: true });

@@ -41,7 +41,7 @@ const symbolVersionsMax = { "GLIBC_2.": 28, "GLIBCXX_3.4.": 24 };
 const downloadMsMax = 120_000;
 const isLicense = /(^|\/)(licen[cs]e|copying|notice)[^/]*$/i;
 /** Files for compilers and debuggers, and the tests of dependencies. */
-const isUnused = /\.(map|d\.[cm]?ts)$|^commonjs\/|^node_modules\/.+\/(tests?|benchmarks?|deps|coverage)\//;
+const isUnused = /\.(map|d\.[cm]?ts)$|^dist\/commonjs\/|^node_modules\/.+\/(tests?|benchmarks?|deps|coverage)\//;
 
 /**
  * @param packed the files of the npm package `slct`

@@ -126,12 +126,12 @@ export function isOwnFile(text: string): boolean {
   const root = packageFolder();
   const at = root === null ? -1 : text.indexOf(root);
   const rest = at < 0 ? "" : text.slice(at + (root ?? "").length);
-  return /^((dist|commonjs)[\\/])?(sdk|runs|protocol|src[\\/](testing|host[\\/]worker))[\\/]/.test(rest);
+  return /^(dist[\\/](commonjs[\\/])?)?(sdk|runs|protocol|src[\\/](testing|host[\\/]worker))[\\/]/.test(rest);
 }
 
 /** @param frame one of this module: its source, its own file in a build, or its bundle */
 function rootOf(frame: Frame | undefined): string | null {
   const form =
-    /^(.*?[\\/])(((dist|commonjs)[\\/])?sdk[\\/]values[\\/]frames\.\w+|dist[\\/]sdk[\\/]bundles[\\/]\w+\.js)$/;
+    /^(.*?[\\/])((dist[\\/](commonjs[\\/])?)?sdk[\\/]values[\\/]frames\.\w+|dist[\\/]sdk[\\/]bundles[\\/]\w+\.js)$/;
   return (frame && (form.exec(frame.file) ?? form.exec(originOf(frame).file)))?.[1] ?? null;
 }

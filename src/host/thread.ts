@@ -2,6 +2,7 @@
  * Runs the host in a thread with a heap of its own. The first session starts it. If it dies or hangs, its sessions end, and the
  * next session starts another one. The program of the thread: thread-main.ts.
  */
+import { extname } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "pino";
@@ -109,13 +110,16 @@ export class HostThread implements SessionHost {
     // These flags of the process would win over `resourceLimits`. The main thread keeps the limit that it has.
     setFlagsFromString("--max-old-space-size=0");
     setFlagsFromString("--max-heap-size=0");
-    const worker = new Worker(this.#options.program ?? new URL("thread-main.js", import.meta.url), {
-      workerData: { ...limits, id, endpoints } satisfies ThreadSettings,
-      // The SDK would read SLCT_TOKEN, and a session without a token would have those rights.
-      env: {},
-      execArgv: [],
-      resourceLimits: { maxOldGenerationSizeMb: Math.ceil(limits.memoryBytes / mebibyte) },
-    });
+    const worker = new Worker(
+      this.#options.program ?? new URL(`thread-main${extname(import.meta.url)}`, import.meta.url),
+      {
+        workerData: { ...limits, id, endpoints } satisfies ThreadSettings,
+        // The SDK would read SLCT_TOKEN, and a session without a token would have those rights.
+        env: {},
+        execArgv: [],
+        resourceLimits: { maxOldGenerationSizeMb: Math.ceil(limits.memoryBytes / mebibyte) },
+      },
+    );
     const usedMs = processorMeter();
     const watch = setInterval(() => {
       life.silentMs += Math.min(beatMs, Math.max(tickMsMin, usedMs()));

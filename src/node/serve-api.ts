@@ -3,9 +3,10 @@
  */
 import { once } from "node:events";
 import type { Server } from "node:http";
+import { findPackageJSON } from "node:module";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import type { Server as TlsServer } from "node:tls";
-import { fileURLToPath } from "node:url";
 import { Drain } from "../../api/http/drain.ts";
 import { createServer, type ApiOptions } from "../../api/server.ts";
 import { Sessions } from "../../api/sessions/sessions.ts";
@@ -18,7 +19,7 @@ import { Loopback } from "../host/loopback.ts";
 import { HostThread } from "../host/thread.ts";
 import { closeServer, type Listener } from "./shutdown.ts";
 
-const consoleDir = fileURLToPath(new URL("../../console", import.meta.url));
+const consoleDir = join(findPackageJSON(import.meta.url) ?? "", "../dist/console");
 const stopping = { code: "no_leader", reason: "This node is about to stop. Open a session at another node." };
 
 export async function serveApi(

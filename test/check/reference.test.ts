@@ -33,7 +33,7 @@ function programOf(files: readonly string[]): ts.Program {
   const host = ts.createCompilerHost(options);
   host.resolveModuleNameLiterals = (names, from) =>
     names.map(({ text }) => {
-      const resolvedFileName = join(dirname(from), text.replace(/\.js$/, ".ts"));
+      const resolvedFileName = join(dirname(from), text);
       return { resolvedModule: text.startsWith(".") ? { resolvedFileName, extension: ts.Extension.Ts } : undefined };
     });
   return ts.createProgram(

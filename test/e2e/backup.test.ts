@@ -20,7 +20,7 @@ import { clusterFile } from "./vitals.ts";
 
 const dist = join(import.meta.dirname, "..", "..", "dist");
 const mainFile = join(dist, "src", "main.js");
-const restoreScript = join(dist, "scripts", "restore.js");
+const restoreScript = join(import.meta.dirname, "../../scripts/restore.ts");
 
 let root: string;
 let clusters: ProcessCluster[];

@@ -8,7 +8,7 @@ import { readFigures } from "../../tools/bench/figures.ts";
 import { childrenOf } from "../../tools/bench/load/usage.ts";
 import { isAlive, waitFor } from "./harness.ts";
 
-const script = join(import.meta.dirname, "../../dist/tools/bench/main.js");
+const script = join(import.meta.dirname, "../../tools/bench/main.ts");
 
 /**
  * Whether the process already runs its own program and not that of its parent. Node.js waits without doing anything

@@ -124,7 +124,7 @@ describe("one node", () => {
     const cluster = await ProcessCluster.open(1);
     try {
       await cluster.stopAll();
-      const script = join(root, "dist", "scripts", "cluster.js");
+      const script = join(root, "scripts/cluster.ts");
       const shell = spawn("sh", ["-c", `"$0" "$1" --data "$2" & wait`, process.execPath, script, cluster.dir], {
         stdio: ["ignore", "pipe", "ignore"],
       });

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { sites } from "../../cluster/failpoint.ts";
 
-const program = join(import.meta.dirname, "../../dist/test/e2e/crash-program.js");
+const program = join(import.meta.dirname, "../e2e/crash-program.ts");
 const runMsMax = 90_000;
 
 let dir = "";

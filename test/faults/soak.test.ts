@@ -1,8 +1,8 @@
 /** The short form of `npm run soak`: each story, a kill of each kind of process, and the restore. */
 import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { builtFile } from "../../src/cli/local/project.ts";
 import type { SoakReport } from "../../tools/soak/soak.ts";
 import { needs } from "../needs.ts";
 
@@ -14,9 +14,13 @@ test.runIf(needs("python3.11"))(
   async () => {
     const python = "python3.11";
     const flags = ["--minutes", "0.25", "--rate", "2", "--kill-seconds", "2", "--seed", "1", "--python", python];
-    const { stdout } = await promisify(execFile)(process.execPath, [builtFile("tools/soak/main.js"), ...flags], {
-      timeout: limitMs,
-    });
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      [join(import.meta.dirname, "../../tools/soak/main.ts"), ...flags],
+      {
+        timeout: limitMs,
+      },
+    );
     const { violations, counts, ledger } = JSON.parse(stdout) as SoakReport;
     expect(violations).toEqual([]);
     expect(Object.keys(counts)).toEqual(

@@ -6,14 +6,14 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
-import { builtFile } from "../../src/cli/local/project.ts";
 import { createClient } from "../../sdk/client.ts";
 import { ProcessCluster, waitFor } from "../e2e/harness.ts";
 import { order } from "../e2e/sdk/sdk-orders.ts";
 
-const program = builtFile("test/e2e/sdk/sdk-worker.js");
+const program = join(import.meta.dirname, "../e2e/sdk/sdk-worker.ts");
 const orders = 20;
 const resultWithinMs = 120_000;
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 
-const script = join(import.meta.dirname, "../../dist/tools/sim/main.js");
+const script = join(import.meta.dirname, "../../tools/sim/main.ts");
 const flags = [[], ["--max-semi-space-size=1", "--stack-size=600"], ["--no-opt"]];
 
 test("a seed has the same trace with all flags of Node.js", async () => {

@@ -5,9 +5,9 @@ import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
-import { scheduler, schedules } from "../../sdk/schedules.ts";
-import { accepts, activity, batch, createClient, Failure, otherwise, worker, workflow } from "../../sdk/sdk.ts";
-import type { RunContext, StepContext } from "../../sdk/sdk.ts";
+import { scheduler, schedules } from "slct/schedules";
+import { accepts, activity, batch, createClient, Failure, otherwise, worker, workflow } from "slct/sdk";
+import type { RunContext, StepContext } from "slct/sdk";
 
 const { SLCT_ENDPOINTS = "", SLCT_NAMESPACE, STORY_CACHED, STORY_CODE, STORY_DIR = "" } = process.env;
 const isNew = STORY_CODE === "new";

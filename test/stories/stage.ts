@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { activity, implement, worker, workflow, type Worker } from "../../sdk/sdk.ts";
 import { root } from "../tidy/sources.ts";
 
-export const reference = [process.execPath, join(root, "dist/test/stories/program.js")];
+export const reference = [process.execPath, join(root, "test/stories/program.ts")];
 
 export interface Setup {
   /** Of a node. */

@@ -24,8 +24,7 @@ export interface Source {
 }
 
 /** What .gitignore names, and git's own folder. */
-const ignored =
-  /^(\.git|(tools\/site\/)?node_modules|tools\/site\/pages|python\/build|dist|\.slct|bench-out|commonjs\/(?!package\.json$).*)$/;
+const ignored = /^(\.git|(tools\/site\/)?node_modules|tools\/site\/pages|python\/build|dist|\.slct|bench-out)$/;
 
 /**
  * The files of the project, from the root. It works without git, as in a source archive.

@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { endWithParent } from "../../src/cli/local/parent.ts";
 import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found } from "./figures.ts";
 import { parseOptions, usage, type BenchOptions } from "./options.ts";
 import { backup } from "./runs/backup.ts";
@@ -98,6 +99,7 @@ async function onCluster(
   });
 }
 
+endWithParent();
 try {
   const options = parseOptions(process.argv.slice(2));
   if (options === undefined) process.stdout.write(usage);

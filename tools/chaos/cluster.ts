@@ -10,7 +10,6 @@ import type { NodeOut } from "../../protocol/http/responses.ts";
 import type { ClusterFile, ClusterMember } from "../../src/cli/local/cluster-file.ts";
 import { isReady, readCluster } from "../../src/cli/local/cluster-status.ts";
 import { apiOf, logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
-import { builtFile } from "../../src/cli/local/project.ts";
 import type { Armed } from "./arming.ts";
 import type { Network, NodeAddresses } from "./network/network.ts";
 import { foundDamage, type OwnEnd } from "./own-end.ts";
@@ -38,7 +37,7 @@ interface ChaosNode {
   isGone: boolean;
 }
 
-const entry = builtFile("tools/chaos/node.js");
+const entry = join(import.meta.dirname, "node.ts");
 const stepMs = 50;
 const revivalsMax = 3;
 const repairsMax = 20;

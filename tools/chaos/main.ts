@@ -5,6 +5,7 @@
  */
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
+import { endWithParent } from "../../src/cli/local/parent.ts";
 import { faults, workloads } from "./catalogue.ts";
 import { table } from "./checks/figures.ts";
 import { tries } from "./client.ts";
@@ -74,6 +75,7 @@ async function main(): Promise<number> {
   return isClean(report) ? 0 : 1;
 }
 
+endWithParent();
 try {
   process.exit(await main());
 } catch (error) {

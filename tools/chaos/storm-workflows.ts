@@ -19,7 +19,7 @@ import {
   wait,
   type StepContext,
   type StepInput,
-} from "../../sdk/sdk.ts";
+} from "slct/sdk";
 
 export interface Order {
   /** The address of the service that the steps call (outside.ts). */

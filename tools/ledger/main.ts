@@ -5,6 +5,7 @@
  */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { endWithParent } from "../../src/cli/local/parent.ts";
 import { createClient } from "../../sdk/client.ts";
 import * as schedules from "../../sdk/schedules.ts";
 import * as sdk from "../../sdk/sdk.ts";
@@ -86,6 +87,7 @@ function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
+endWithParent();
 if (flags.case !== undefined) await playOne(JSON.parse(flags.case) as Case);
 else if (seed !== undefined) await playOne(draw(seed));
 else await playMany();

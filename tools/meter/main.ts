@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { endWithParent } from "../../src/cli/local/parent.ts";
 import { budgets } from "./budgets.ts";
 import { columns, excesses, perUnit, shown, type Column, type Counts } from "./counts.ts";
 import type { Reading } from "./probe.ts";
@@ -118,6 +119,7 @@ function parseOptions(): Options | undefined {
   return { names, passes: chosen, top: Number(values.top) };
 }
 
+endWithParent();
 try {
   const options = parseOptions();
   if (options === undefined) process.stdout.write(usage);

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { periodMs } from "../../cluster/health/consistency.ts";
-import { createClient } from "../../sdk/client.ts";
+import { createClient } from "slct/client";
 import { metric } from "../bench/load/usage.ts";
 import { SlctCluster } from "../bench/slct.ts";
 import { requestsIn } from "../bench/workflows/slct-engine.ts";
@@ -25,7 +25,7 @@ export class Rig {
     const preload = { flags: probeFlags, env: probeVariables(join(dir, "node"), detail) };
     const cluster = await SlctCluster.open({ dir, nodes: 1, preload });
     const env = { ...process.env, ...probeVariables(join(dir, "worker"), detail) };
-    const program = new URL("worker.js", import.meta.url);
+    const program = new URL("worker.ts", import.meta.url);
     return new Rig(dir, cluster, await startWorker(program, cluster.apis, { execArgv: [...probeFlags], env }));
   }
 

@@ -1,5 +1,5 @@
-/** The worker that the meter measures, with default options: `node worker.js ENDPOINT`. */
-import { worker } from "../../sdk/sdk.ts";
+/** The worker that the meter measures, with default options: `node worker.ts ENDPOINT`. */
+import { worker } from "slct/sdk";
 import { order, parent, signalled, steps } from "./workflows.ts";
 
 process.once("disconnect", () => process.exit());

@@ -1,5 +1,5 @@
 /** The workflows that the meter measures. Their steps do almost nothing, so the figures are the cost of slct. */
-import { typed, workflow } from "../../sdk/sdk.ts";
+import { typed, workflow } from "slct/sdk";
 
 export const cart = {
   id: 7,

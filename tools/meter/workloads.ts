@@ -1,6 +1,6 @@
 /** The workloads of the meter. Each is a fixed amount of work, whose results it checks. */
 import { deepStrictEqual } from "node:assert";
-import type { Client } from "../../sdk/client.ts";
+import type { Client } from "slct/client";
 import type { DefinitionRef } from "../../sdk/values/reference.ts";
 import { cart, order, parent, signalled, steps } from "./workflows.ts";
 

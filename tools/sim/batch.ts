@@ -19,12 +19,12 @@ export interface BatchOptions {
   readonly stopAtFirst?: boolean;
   /** By default, each seed decides it. */
   readonly store?: StoreKind | undefined;
-  /** The compiled worker to run; by default the one next to this file. */
+  /** The worker to run; by default the one next to this file. */
   readonly worker?: string;
   readonly onSummary?: (summary: Summary) => void;
 }
 
-const ownWorker = fileURLToPath(new URL("./worker.js", import.meta.url));
+const ownWorker = fileURLToPath(new URL("worker.ts", import.meta.url));
 
 /** @returns the summaries in the order of the seeds */
 export async function runBatch(options: BatchOptions): Promise<readonly Summary[]> {

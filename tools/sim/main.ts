@@ -6,6 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
+import { endWithParent } from "../../src/cli/local/parent.ts";
 import { runBatch, shrinkApart } from "./batch.ts";
 import { bugs } from "./bugs/catalogue.ts";
 import { hunt, type Hunt } from "./bugs/hunt.ts";
@@ -159,4 +160,5 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
+endWithParent();
 await main();

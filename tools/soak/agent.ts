@@ -3,8 +3,8 @@
  */
 import { jsonSchema, simulateReadableStream, tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
-import { runAgent, stepOf } from "../../sdk/ai.ts";
-import { workflow } from "../../sdk/sdk.ts";
+import { runAgent, stepOf } from "slct/ai";
+import { workflow } from "slct/sdk";
 import { addEffect } from "./effects.ts";
 
 /** The texts of its two model calls. */

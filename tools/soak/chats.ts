@@ -3,8 +3,8 @@
  */
 import { deepStrictEqual as same, ok } from "node:assert";
 import { readUIMessageStream, simulateReadableStream, type UIMessage, type UIMessageChunk } from "ai";
-import { chatHandler } from "../../sdk/ai.ts";
-import { DurableChatTransport } from "../../sdk/ai/chat.ts";
+import { chatHandler } from "slct/ai";
+import { DurableChatTransport } from "slct/ai/chat";
 import { answers, greeting } from "./agent.ts";
 import { finish, patienceMs, type Story, type World } from "./world.ts";
 

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { mainFile, membersOf } from "../../src/cli/local/node-process.ts";
-import { builtFile } from "../../src/cli/local/project.ts";
 import { SlctCluster } from "../bench/slct.ts";
 
 export interface Backup {
@@ -47,7 +46,16 @@ export function sweepValues({ apis }: SlctCluster): Promise<void> {
 /** The newer code fits all open runs, so the check must not object. */
 export function checkDeployment({ apis }: SlctCluster): Promise<void> {
   const ignored = pythonWorkflows.flatMap((name) => ["--ignore", name]);
-  return slct("-e", apis.join(), "run", "check", builtFile("tools/soak/deployment.js"), "--samples", "5", ...ignored);
+  return slct(
+    "-e",
+    apis.join(),
+    "run",
+    "check",
+    join(import.meta.dirname, "deployment.ts"),
+    "--samples",
+    "5",
+    ...ignored,
+  );
 }
 
 /** Verifies a backup, and starts three new nodes from it, as docs/backup.md describes. */

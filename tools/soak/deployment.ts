@@ -1,7 +1,7 @@
 /**
  * All that a TypeScript worker of the soak test serves. `slct run check` imports this module too.
  */
-import { scheduler } from "../../sdk/schedules.ts";
+import { scheduler } from "slct/schedules";
 import { agentOf, greeter } from "./agent.ts";
 import { ledgerDefinitions, nowhere } from "./ledger/workflows.ts";
 import { workflows as workflowsOf } from "./workflows.ts";

@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
+import { endWithParent } from "../../src/cli/local/parent.ts";
 import { soak } from "./soak.ts";
 import { numberFlag, parseFlags } from "../../scripts/flags.ts";
 
@@ -44,6 +45,7 @@ if (spawnSync(flags.python, ["-c", "import sys, httpx; assert sys.version_info >
   process.exit(2);
 }
 
+endWithParent();
 mkdirSync(flags.data, { recursive: true });
 const dir = mkdtempSync(resolve(flags.data, "soak-"));
 options.print(`seed ${options.seed}, data and logs in ${dir}`);

@@ -4,7 +4,7 @@
 import { deepStrictEqual as same, ok, rejects } from "node:assert";
 import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { supersedes, type Published } from "../../sdk/client.ts";
+import { supersedes, type Published } from "slct/client";
 import { limits } from "./workflows.ts";
 import { finish, patienceMs, type Story, type World } from "./world.ts";
 

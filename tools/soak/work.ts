@@ -4,7 +4,7 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Failure, type StepOptions, type WorkflowContext } from "../../sdk/sdk.ts";
+import { Failure, type StepOptions, type WorkflowContext } from "slct/sdk";
 import { addEffect } from "./effects.ts";
 
 /** @param run names the side effect. Default: the ID of the run */

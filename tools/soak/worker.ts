@@ -1,5 +1,5 @@
-/** A TypeScript worker of the soak test: `worker.js DIR NAME ENDPOINT…`. It ends when its standard input does. */
-import { worker } from "../../sdk/sdk.ts";
+/** A TypeScript worker of the soak test: `worker.ts DIR NAME ENDPOINT…`. It ends when its standard input does. */
+import { worker } from "slct/sdk";
 import { deployment } from "./deployment.ts";
 import { linkToParent } from "./ledger/link.ts";
 import { ledgerDefinitions } from "./ledger/workflows.ts";

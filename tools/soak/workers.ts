@@ -3,7 +3,7 @@ import { spawn, type ChildProcess, type StdioOptions } from "node:child_process"
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
-import { builtFile, projectDir } from "../../src/cli/local/project.ts";
+import { projectDir } from "../../src/cli/local/project.ts";
 import { heapFlags, heapVariables, liveHeapMiB } from "../bench/load/heap.ts";
 import type { Ledger } from "./ledger/ledger.ts";
 import type { Message } from "./ledger/link.ts";
@@ -31,7 +31,7 @@ export class Workers {
     const isPython = name.startsWith("python");
     const [program = "", ...args] = isPython
       ? [python, join(projectDir, "tools/soak/worker.py")]
-      : [process.execPath, ...heapFlags, builtFile("tools/soak/worker.js")];
+      : [process.execPath, ...heapFlags, join(import.meta.dirname, "worker.ts")];
     const log = openSync(join(dir, `${name}.log`), "a");
     const env = { ...process.env, ...heapVariables(this.#heapFile(name)), PYTHONPATH: join(projectDir, "python") };
     const stdio: StdioOptions = ["pipe", log, log, isPython ? "ignore" : "ipc"];

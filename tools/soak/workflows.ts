@@ -1,8 +1,8 @@
 /**
  * The TypeScript workflows of the soak test.
  */
-import type { WorkflowRef } from "../../sdk/client.ts";
-import { activity, batch, Failure, object, typed, workflow } from "../../sdk/sdk.ts";
+import type { WorkflowRef } from "slct/client";
+import { activity, batch, Failure, object, typed, workflow } from "slct/sdk";
 import { isOnStrike, workIn, type Work } from "./work.ts";
 
 export interface Order {

@@ -1,7 +1,7 @@
 /**
  * What the stories of the soak test share.
  */
-import type { Client } from "../../sdk/client.ts";
+import type { Client } from "slct/client";
 import type { Random } from "../random.ts";
 import { endStep, type Expected } from "./checks.ts";
 import { addEffect } from "./effects.ts";

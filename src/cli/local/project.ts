@@ -1,14 +1,11 @@
 /**
- * Finds the project folder, for programs that run from the build or, under vitest, from source.
+ * Finds the project folder, for programs that run from the build or from source.
  */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-
-const above = fileURLToPath(new URL("../../../", import.meta.url));
+import { findPackageJSON } from "node:module";
+import { dirname, join } from "node:path";
 
 /** The folder with package.json. */
-export const projectDir = existsSync(join(above, "package.json")) ? above : join(above, "..");
+export const projectDir = dirname(findPackageJSON(import.meta.url) ?? "");
 
 /** The absolute path of a file in the build, such as `src/main.js`. */
 export function builtFile(path: string): string {

@@ -1,5 +1,5 @@
 /**
- * Measures backups and restores: `npm run build && node dist/test/cluster/snapshots/benchmark.js [states]`.
+ * Measures backups and restores: `node test/cluster/snapshots/benchmark.ts [states]`.
  *
  * It runs one node with its real storage in this process, and prints the size and speed of an archive, the time to
  * restore it, and the latency of writes with and without backups at the same time, measured in turns.

@@ -1,6 +1,7 @@
 /** examples/cells between two real nodes that share nothing. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
 import { billingWorkflows, ledger, shopWorkflows } from "../../../examples/cells/shop.ts";
@@ -21,7 +22,7 @@ test("each call runs once and each signal arrives once, although steps fail and 
 
   const failedSteps: string[] = [];
   const startWorker = (side: string, ...fatalStep: string[]) => {
-    const program = builtFile("test/e2e/cells/faulty-worker.js");
+    const program = join(import.meta.dirname, "faulty-worker.ts");
     const child = spawn(process.execPath, [program, side, ...urls, ...fatalStep], {
       stdio: ["ignore", "pipe", "ignore"],
     });

@@ -1,6 +1,6 @@
 /**
  * A worker of examples/cells whose steps fail after their request was applied:
- * `node faulty-worker.js shop|billing SHOP_URL BILLING_URL [STEP]`. It prints the name of each step that it fails, and
+ * `node faulty-worker.ts shop|billing SHOP_URL BILLING_URL [STEP]`. It prints the name of each step that it fails, and
  * kills itself after the first STEP.
  */
 import { writeSync } from "node:fs";

@@ -1,9 +1,9 @@
 /**
- * A worker to be killed: `node gated-worker.js <endpoint> [event]`. It prints each event of gated.ts, and hangs at the one
+ * A worker to be killed: `node gated-worker.ts <endpoint> [event]`. It prints each event of gated.ts, and hangs at the one
  * that is named until it gets a line.
  */
 import { once } from "node:events";
-import { worker } from "../../../sdk/sdk.ts";
+import { worker } from "slct/sdk";
 import { gatedAgent } from "./gated.ts";
 
 const [endpoint = "", held] = process.argv.slice(2);

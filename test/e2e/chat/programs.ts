@@ -1,14 +1,15 @@
 /** The workers and web servers of a test, as processes that end with it. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { onTestFinished } from "vitest";
-import { builtFile } from "../../../src/cli/local/project.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
 import { waitFor } from "../harness.ts";
 import type { Event } from "./shop-worker.ts";
 
 export function start(program: string, args: readonly string[], env = {}) {
-  const child = spawn(process.execPath, [builtFile(program), ...args], {
+  const child = spawn(process.execPath, [join(projectDir, program), ...args], {
     env: { ...process.env, MODEL: "", ...env },
     stdio: ["pipe", "pipe", "inherit"],
   });
@@ -26,7 +27,7 @@ export function start(program: string, args: readonly string[], env = {}) {
 }
 
 export function startWorker(endpoint: string, { version = 1 } = {}) {
-  const { lines, kill, stdin } = start("test/e2e/chat/shop-worker.js", [endpoint, String(version)]);
+  const { lines, kill, stdin } = start("test/e2e/chat/shop-worker.ts", [endpoint, String(version)]);
   // The other lines are the log of the worker.
   const events = () => lines.filter((line) => /^["[]/.test(line)).map((line) => JSON.parse(line) as Event);
   return {
@@ -40,6 +41,6 @@ export function startWorker(endpoint: string, { version = 1 } = {}) {
 }
 
 export async function startWeb(endpoint: string, { port = "0", script = "" } = {}) {
-  const { lines, kill } = start("test/e2e/chat/shop-web.js", [endpoint, port, script]);
+  const { lines, kill } = start("test/e2e/chat/shop-web.ts", [endpoint, port, script]);
   return { kill, port: await waitFor("the port of the web server", () => lines[0]) };
 }

@@ -1,5 +1,5 @@
 /**
- * A web server to be killed: `node shop-web.js <endpoint> <port> [script]`. It prints its port.
+ * A web server to be killed: `node shop-web.ts <endpoint> <port> [script]`. It prints its port.
  *
  * Each path outside of `/api/chat` is a page that runs the file `script`.
  */
@@ -8,8 +8,8 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { adapt } from "../../../examples/support/web.ts";
-import { chatHandler } from "../../../sdk/ai.ts";
-import { createClient } from "../../../sdk/client.ts";
+import { chatHandler } from "slct/ai";
+import { createClient } from "slct/client";
 
 const [endpoint = "", port, script = ""] = process.argv.slice(2);
 const chat = chatHandler(createClient(endpoint), "shop");

@@ -1,5 +1,5 @@
 /**
- * A worker to be killed: `node shop-worker.js <endpoint> <version>`. It prints each {@link Event} as JSON.
+ * A worker to be killed: `node shop-worker.ts <endpoint> <version>`. It prints each {@link Event} as JSON.
  *
  * Its model calls the tools that a message names, each after a `!`. For "Think", it waits within its answer until it gets a line,
  * and so does the tool `slow`.
@@ -8,8 +8,8 @@ import { once } from "node:events";
 import { tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { z } from "zod";
-import { runAgent } from "../../../sdk/ai.ts";
-import { worker, workflow } from "../../../sdk/sdk.ts";
+import { runAgent } from "slct/ai";
+import { worker, workflow } from "slct/sdk";
 import { call, finish, say, streamOf, type Part } from "../../sdk/ai/script.ts";
 import { digest, numbered } from "./digest.ts";
 

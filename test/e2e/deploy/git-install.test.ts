@@ -19,6 +19,6 @@ test.runIf(needs("git"))("slct installs from a git URL", { timeout: 600_000 }, a
   await runIn(app, "npm", "install", "--prefer-offline", `git+${pathToFileURL(repository).href}`);
   await expectModules(app, "slct");
   expect(await runIn(app, "npx", "slct", "--version")).toMatch(/\d\.\d/);
-  for (const file of ["dist/sdk/sdk.d.ts", "commonjs/sdk/sdk.d.ts", "dist/console/index.html"])
+  for (const file of ["dist/sdk/sdk.d.ts", "dist/commonjs/sdk/sdk.d.ts", "dist/console/index.html"])
     expect(existsSync(join(app, "node_modules/slct", file)), file).toBe(true);
 });

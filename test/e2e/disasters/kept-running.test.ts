@@ -10,7 +10,7 @@ import { Failure, typed, worker, workflow } from "../../../sdk/sdk.ts";
 import type { WorkerOptions } from "../../../sdk/worker/options.ts";
 import { ProcessCluster, waitFor } from "../harness.ts";
 
-const restoreScript = join(import.meta.dirname, "../../../dist/scripts/restore.js");
+const restoreScript = join(import.meta.dirname, "../../../scripts/restore.ts");
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** One node. `restore` replaces it by a new one at the same port, with the records of the last `backUp`. */

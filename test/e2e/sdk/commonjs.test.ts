@@ -76,7 +76,7 @@ test("one program has one copy where Node can load ES modules with require, and 
 });
 
 test("slct/ai loads with require, where Node can load the ES module `ai` with it", async () => {
-  const program = `console.log(typeof require("slct/ai").runAgent, typeof require("./commonjs/sdk/ai.js").runAgent)`;
+  const program = `console.log(typeof require("slct/ai").runAgent, typeof require("./dist/commonjs/sdk/ai.js").runAgent)`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=commonjs", "--eval", program], {
     cwd: root,
   });

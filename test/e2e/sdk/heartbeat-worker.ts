@@ -1,10 +1,10 @@
 /**
- * A worker with default options: `node heartbeat-worker.js <endpoint,…> <process> [lease]`. Its step prints `begun`, and then does
+ * A worker with default options: `node heartbeat-worker.ts <endpoint,…> <process> [lease]`. Its step prints `begun`, and then does
  * what the input says.
  */
 import { once } from "node:events";
-import { createClient } from "../../../sdk/client.ts";
-import { workflow, worker } from "../../../sdk/sdk.ts";
+import { createClient } from "slct/client";
+import { workflow, worker } from "slct/sdk";
 
 const [endpoints = "", name = "", lease] = process.argv.slice(2);
 const job = workflow(name, { version: 1 }, (p, action: "SIGKILL" | "SIGSTOP" | "block" | "wait" | "end") =>

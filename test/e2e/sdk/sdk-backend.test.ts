@@ -3,14 +3,13 @@
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
+import { mainFile } from "../../../src/cli/local/node-process.ts";
 import { freeRun } from "../../../src/node/free-ports.ts";
 import { createClient } from "../../../sdk/client.ts";
 import { workflow, worker, type Worker } from "../../../sdk/sdk.ts";
 import { ProcessCluster, waitFor } from "../harness.ts";
 
-const devScript = join(import.meta.dirname, "../../../dist/scripts/dev.js");
 const resultWithinMs = 60_000;
 
 const children: ChildProcess[] = [];
@@ -36,7 +35,7 @@ function startWorker(endpoints: readonly string[]): Worker {
 
 test("P2 one command starts the service, and nothing has to be made before it is used", async () => {
   const port = await freeRun(1);
-  const child = spawn(process.execPath, [devScript, "--port", String(port)], { stdio: "ignore" });
+  const child = spawn(process.execPath, [mainFile, "dev", "--port", String(port)], { stdio: "ignore" });
   children.push(child);
   const endpoints = [`http://127.0.0.1:${port}`];
   const client = createClient({ endpoints, retry: { timeoutMs: resultWithinMs } });

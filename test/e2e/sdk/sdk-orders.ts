@@ -1,7 +1,7 @@
 /**
  * The processes of kill.test.ts, for the test that starts them and for the workers that run them.
  */
-import { workflow } from "../../../sdk/sdk.ts";
+import { workflow } from "slct/sdk";
 
 /** Answers `POST <shop>/<what>?key=<idempotency key>` with the number of the booking. */
 export type Shop = string;

@@ -1,7 +1,7 @@
 /**
- * A worker as a program of its own, to be killed: `node sdk-worker.js <endpoint,…>`. Prints `ready`.
+ * A worker as a program of its own, to be killed: `node sdk-worker.ts <endpoint,…>`. Prints `ready`.
  */
-import { worker } from "../../../sdk/sdk.ts";
+import { worker } from "slct/sdk";
 import { order, parcel } from "./sdk-orders.ts";
 
 const [endpoints = ""] = process.argv.slice(2);

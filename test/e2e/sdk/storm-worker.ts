@@ -1,7 +1,7 @@
 /**
- * A worker of the storm, to be killed: `node storm-worker.js <endpoint,…>`. Prints `ready`.
+ * A worker of the storm, to be killed: `node storm-worker.ts <endpoint,…>`. Prints `ready`.
  */
-import { worker } from "../../../sdk/sdk.ts";
+import { worker } from "slct/sdk";
 import * as storm from "../../../tools/chaos/storm-workflows.ts";
 
 const [endpoints = ""] = process.argv.slice(2);

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { freeRun, isFree } from "../../../src/node/free-ports.ts";
-import { builtFile, projectDir } from "../../../src/cli/local/project.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
 import { createClient } from "../../../sdk/client.ts";
 import { spawnSlct } from "../cli/command.ts";
 import { waitFor } from "../harness.ts";
@@ -20,7 +20,7 @@ test.each(["darwin", "win32"])(
   "on %s, slct dev syncs each write, stops cleanly and keeps its data",
   async (PRETEND) => {
     const [port, data, PRETEND_CALLS] = [await freeRun(1), join(dir, PRETEND), join(dir, `${PRETEND}.calls`)];
-    const NODE_OPTIONS = `--import "${builtFile("test/e2e/systems/pretend.js")}"`;
+    const NODE_OPTIONS = `--import "${join(import.meta.dirname, "pretend.ts")}"`;
     const run = (...args: string[]) =>
       spawnSlct(`127.0.0.1:${port}`, args, undefined, { PRETEND, PRETEND_CALLS, NODE_OPTIONS, XDG_CONFIG_HOME: dir });
     const client = createClient(`http://127.0.0.1:${port}`);
@@ -57,7 +57,7 @@ const { scripts } = JSON.parse(readFileSync(join(projectDir, "package.json"), "u
 
 test("npm scripts have only what cmd.exe and sh both know", () => {
   const commands = Object.values(scripts).flatMap((script) => script.split(" && "));
-  const portable = /^(node|npm|tsx|tsc|vitest|oxlint|prettier|typedoc|ruff|mypy)( [\w ./:-]+)?$/;
+  const portable = /^(node|npm|vitest|oxlint|prettier|typedoc|ruff|mypy)( [\w ./:-]+)?$/;
   expect(commands.filter((command) => !portable.test(command))).toEqual([]);
 });
 

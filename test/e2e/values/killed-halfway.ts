@@ -5,7 +5,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { createClient } from "../../../sdk/client.ts";
-import { builtFile } from "../../../src/cli/local/project.ts";
 import { start } from "../embedded/folders.ts";
 import { waitFor } from "../harness.ts";
 import { codec, mebibyte, report } from "./report.ts";
@@ -18,7 +17,7 @@ interface KillSetup {
 
 export async function expectReportSurvives({ api, dir }: KillSetup, isEncoded = false): Promise<void> {
   const client = createClient({ endpoints: api, ...(isEncoded && { codec }) });
-  const program = [process.execPath, builtFile("test/e2e/values/report-worker.js"), api, isEncoded ? "codec" : ""];
+  const program = [process.execPath, join(import.meta.dirname, "report-worker.ts"), api, isEncoded ? "codec" : ""];
   const [draft, review] = ["d".repeat(6 * mebibyte), "r".repeat(5 * mebibyte)];
   const first = start(".", program);
   const run = await client.start(report, draft);

@@ -1,7 +1,7 @@
 /**
- * The worker of report.ts as a program of its own, to be killed: `node report-worker.js ENDPOINT [codec]`.
+ * The worker of report.ts as a program of its own, to be killed: `node report-worker.ts ENDPOINT [codec]`.
  */
-import { worker } from "../../../sdk/sdk.ts";
+import { worker } from "slct/sdk";
 import { codec, served } from "./report.ts";
 
 const [endpoints = "", encodes] = process.argv.slice(2);

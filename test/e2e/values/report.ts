@@ -1,7 +1,7 @@
 /**
  * A workflow that has a large value in every place: its input, a step, a child, an activity, a signal and its result.
  */
-import { activity, encrypted, implement, typed, workflow } from "../../../sdk/sdk.ts";
+import { activity, encrypted, implement, typed, workflow } from "slct/sdk";
 
 export const mebibyte = 2 ** 20;
 export const codec = encrypted(new Uint8Array(32).fill(7));

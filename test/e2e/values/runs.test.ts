@@ -9,7 +9,6 @@ import { afterAll, expect, test } from "vitest";
 import { objectName } from "../../../cluster/values/names.ts";
 import { keysIn, parseKey, type Key } from "../../../protocol/large-values.ts";
 import { createClient, typed, workflow } from "../../../sdk/sdk.ts";
-import { builtFile } from "../../../src/cli/local/project.ts";
 import { flipBit } from "../../cluster/backup/site.ts";
 import { printed, useStage } from "../cli/stage.ts";
 import { expectReportSurvives } from "./killed-halfway.ts";
@@ -83,7 +82,7 @@ test("the command decodes a large value with its codec", async () => {
   const { id } = await createClient({ endpoints: api(), codec }).start("sealed", photo);
   const [key] = keysIn(JSON.stringify(await client().getState(id)));
   const [codecFile, copy] = [join(root, "codec.mjs"), join(root, "decoded")];
-  writeFileSync(codecFile, `export { codec as default } from "${builtFile("test/e2e/values/report.js")}";`);
+  writeFileSync(codecFile, `export { codec as default } from "${join(import.meta.dirname, "report.ts")}";`);
   await printed(slct(`value get ${key} --codec ${codecFile} --out ${copy}`));
   expect(readFileSync(copy).equals(photo)).toBe(true);
 });

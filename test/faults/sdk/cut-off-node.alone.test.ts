@@ -104,7 +104,7 @@ test("the worker heartbeat leaves it too: the worker keeps its step while it liv
   const { endpoints, cut, elsewhere } = await around("follower");
   const job = workflow<string, string>("job", { version: 1 }, (p) => p.step("work", () => "second worker"));
   const started = await elsewhere.start(job, "wait");
-  const first = spawn(process.execPath, ["dist/test/e2e/sdk/heartbeat-worker.js", endpoints.join(), job.name]);
+  const first = spawn(process.execPath, ["test/e2e/sdk/heartbeat-worker.ts", endpoints.join(), job.name]);
   onTestFinished(() => void first.kill("SIGKILL"));
   await once(first.stdout, "data");
   const second = worker({ workflows: [job], client: elsewhere });

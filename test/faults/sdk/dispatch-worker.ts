@@ -1,10 +1,10 @@
 /**
- * A worker to be killed: `node dispatch-worker.js <endpoint,…> [<port> <secret>]`. With a port it serves callbacks, and
+ * A worker to be killed: `node dispatch-worker.ts <endpoint,…> [<port> <secret>]`. With a port it serves callbacks, and
  * otherwise it polls. Prints `ready`.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { nodeHandler, serve, worker } from "../../../sdk/sdk.ts";
+import { nodeHandler, serve, worker } from "slct/sdk";
 import { courier, order } from "./dispatch-workflows.ts";
 
 const [urls = "", port, secret = ""] = process.argv.slice(2);

@@ -1,7 +1,7 @@
 /**
  * Orders and couriers that meet at channels. A courier books each parcel at the service outside.
  */
-import { workflow } from "../../../sdk/sdk.ts";
+import { workflow } from "slct/sdk";
 import { book, retry } from "../../../tools/chaos/storm-workflows.ts";
 
 export const order = workflow("order", { version: 1 }, async (p, { n, fleets }: { n: number; fleets: string[] }) => {

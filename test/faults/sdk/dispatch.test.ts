@@ -14,7 +14,7 @@ import { Outside } from "../../../tools/outside.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { courier, order } from "./dispatch-workflows.ts";
 
-const program = join(import.meta.dirname, "../../../dist/test/faults/sdk/dispatch-worker.js");
+const program = join(import.meta.dirname, "dispatch-worker.ts");
 /** Each victim dies in the middle of one wave of orders. */
 const victims = ["workers", "server", "leader", "workers", "server", "leader", "workers", "server"] as const;
 const ordersPerWave = 25;

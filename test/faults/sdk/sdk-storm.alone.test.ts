@@ -21,7 +21,7 @@ import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 import { Outside } from "../../../tools/outside.ts";
 import * as storm from "../../../tools/chaos/storm-workflows.ts";
 
-const program = join(import.meta.dirname, "../../../dist/test/e2e/sdk/storm-worker.js");
+const program = join(import.meta.dirname, "../../e2e/sdk/storm-worker.ts");
 const seed = "5709".padStart(32, "0");
 const perKind = 20;
 const workerCount = 3;

@@ -15,7 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-const built = "dist/test/e2e/sdk/heartbeat-worker.js";
+const built = "test/e2e/sdk/heartbeat-worker.ts";
 let count = 0;
 
 /** A first worker has begun the step, and a second one would take it. */

@@ -32,8 +32,8 @@ test("an answer survives kills during a stream, a tool call and an approval, and
   const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const { api } = cluster.member("n1");
-  const worker = (...held: string[]) => start("test/e2e/chat/gated-worker.js", [api, ...held]);
-  const webServer = (PORT: string) => start("examples/run.js", ["support", "web", api], { PORT });
+  const worker = (...held: string[]) => start("test/e2e/chat/gated-worker.ts", [api, ...held]);
+  const webServer = (PORT: string) => start("examples/run.ts", ["support", "web", api], { PORT });
   const [web, streaming] = [webServer("0"), worker("word order")];
   const page = await openPage();
   const address = new URL(await waitFor("the address", () => /http\S+/.exec(web.lines.join())?.[0]));
@@ -76,8 +76,8 @@ test("a message ends an approval that no worker can end", async () => {
   const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const { api } = cluster.member("n1");
-  const web = start("examples/run.js", ["support", "web", api], { PORT: "0" });
-  const first = start("test/e2e/chat/gated-worker.js", [api]);
+  const web = start("examples/run.ts", ["support", "web", api], { PORT: "0" });
+  const first = start("test/e2e/chat/gated-worker.ts", [api]);
   const page = await openPage();
   await page.goto(await waitFor("the address", () => /http\S+/.exec(web.lines.join())?.[0]));
   await say(page, question);

@@ -13,7 +13,7 @@ import { slct } from "../../e2e/cli/command.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 import { Seaweed } from "../services/seaweed.ts";
 
-const restoreScript = join(import.meta.dirname, "../../../dist/scripts/restore.js");
+const restoreScript = join(import.meta.dirname, "../../../scripts/restore.ts");
 const writers = 8;
 const lossMsMax = 2000;
 

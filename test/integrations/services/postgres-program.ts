@@ -1,6 +1,6 @@
 /**
  * The relay or the worker of examples/postgres, which kills itself at the worst moment:
- * `node postgres-program.js relay|worker URL`. It first prints the ID of the run whose start or transaction has succeeded.
+ * `node postgres-program.ts relay|worker URL`. It first prints the ID of the run whose start or transaction has succeeded.
  */
 import { writeSync } from "node:fs";
 import pg from "pg";

@@ -1,5 +1,6 @@
 /** examples/postgres, on a real server and a real node. */
 import { randomUUID } from "node:crypto";
+import { join } from "node:path";
 import pg from "pg";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { commitOnce } from "../../../examples/postgres/once.ts";
@@ -217,7 +218,7 @@ async function openDatabase() {
 
     /** @returns the ID of the run that the program was working on */
     async runUntilKilled(role: "relay" | "worker", url: string): Promise<string> {
-      const program = builtFile("test/integrations/services/postgres-program.js");
+      const program = join(import.meta.dirname, "postgres-program.ts");
       const end = await run(process.execPath, [program, role, url], { env, timeout: 60_000 }).catch(
         (error: { stdout: string }) => error,
       );

@@ -4,7 +4,7 @@ import type { Command } from "../../../select/command.ts";
 import { keys } from "../../../select/keys.ts";
 import type { Meta, Settings } from "../../../select/types.ts";
 import type { MemoryNode } from "../../../src/testing/memory-node.ts";
-import { createTestCluster } from "../../../src/testing/testing.ts";
+import { createTestCluster } from "slct/testing";
 import { chain, fanOut, signalled } from "../workflows/definitions.ts";
 import { programsOf } from "../workflows/slct-engine.ts";
 import type { Run } from "../workflows/workloads.ts";

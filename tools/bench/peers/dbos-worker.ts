@@ -1,4 +1,4 @@
-/** The measured workflows in DBOS: `node dbos-worker.js HOME`, where HOME has its package. A failed run ends this process. */
+/** The measured workflows in DBOS: `node dbos-worker.ts HOME`, where HOME has its package. A failed run ends this process. */
 import {
   advance,
   childPageLength,

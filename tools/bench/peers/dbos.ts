@@ -16,7 +16,7 @@ export async function openDbos({ dir, cache }: { readonly dir: string; readonly 
   install(home, versions);
   const postgres = await openPostgres(dir);
   const env = { ...process.env, BENCH_DATABASE: postgres.url, DO_NOT_TRACK: "1" };
-  const worker = await startWorker(new URL("dbos-worker.js", import.meta.url), [home], { env });
+  const worker = await startWorker(new URL("dbos-worker.ts", import.meta.url), [home], { env });
   const waiting = new Map<string, (result: unknown) => void>();
   worker.child.on("message", ({ id, result }: DbosResponse) => {
     waiting.get(id)?.(result);

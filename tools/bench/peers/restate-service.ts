@@ -1,5 +1,5 @@
 /**
- * The service that Restate calls: `node restate-service.js HOME PORT`, where HOME has Restate's packages.
+ * The service that Restate calls: `node restate-service.ts HOME PORT`, where HOME has Restate's packages.
  */
 import { createServer } from "node:http2";
 import { loopback } from "../../../src/node/free-ports.ts";

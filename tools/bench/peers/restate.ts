@@ -11,7 +11,7 @@ const versions = {
   "@restatedev/restate-sdk": "1.18.4",
   "@restatedev/restate-sdk-clients": "1.18.4",
 };
-const serviceFile = new URL("restate-service.js", import.meta.url);
+const serviceFile = new URL("restate-service.ts", import.meta.url);
 
 export interface Restate {
   readonly pids: readonly number[];

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { ownChannels } from "../../../protocol/names.ts";
 import type { SpawnBody } from "../../../protocol/http/requests.ts";
-import type { Client } from "../../../sdk/client.ts";
+import type { Client } from "slct/client";
 import type { Found } from "../figures.ts";
 import { machineClock, openLoop, Samples } from "../load/loops.ts";
 import { sum, summarize } from "../load/statistics.ts";

@@ -1,5 +1,5 @@
 /** The measured workflows in slct's SDK, with default options. `Programs` in engine.ts says what they do. */
-import { typed, workflow } from "../../../sdk/sdk.ts";
+import { typed, workflow } from "slct/sdk";
 import {
   advance,
   childPageLength,

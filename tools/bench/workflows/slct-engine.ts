@@ -1,5 +1,5 @@
 /** slct as a workflow engine: a client in this process and a worker in another, for a cluster that already runs. */
-import { createClient, type Client } from "../../../sdk/client.ts";
+import { createClient, type Client } from "slct/client";
 import type { DefinitionRef } from "../../../sdk/values/reference.ts";
 import { sum } from "../load/statistics.ts";
 import { metric } from "../load/usage.ts";
@@ -27,7 +27,7 @@ export interface SlctEngine extends Engine {
 
 /** @param python the interpreter of a Python worker. Default: the worker is in TypeScript */
 export async function openSlct(cluster: SlctCluster, python?: string): Promise<SlctEngine> {
-  const program = new URL("slct-worker.js", import.meta.url);
+  const program = new URL("slct-worker.ts", import.meta.url);
   const { workerPid, failed, stop } = python
     ? startPythonWorker(python, cluster.apis)
     : await startWorker(program, cluster.apis, { execArgv: cluster.profileFlags("worker") });

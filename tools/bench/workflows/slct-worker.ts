@@ -1,5 +1,5 @@
-/** The measured worker, with default options: `node slct-worker.js ENDPOINT…`. */
-import { worker } from "../../../sdk/sdk.ts";
+/** The measured worker, with default options: `node slct-worker.ts ENDPOINT…`. */
+import { worker } from "slct/sdk";
 import { workflows } from "./definitions.ts";
 
 process.once("disconnect", () => process.exit());

@@ -1,17 +1,16 @@
 /**
- * A mutant: the simulator and the production code with one planted bug, compiled into a temporary directory.
+ * A mutant: the simulator and the production code with one planted bug, copied into a temporary directory.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
-import { transformSync } from "esbuild";
+import { join, resolve } from "node:path";
 import { invariant } from "../../../protocol/frozen/invariant.ts";
 import type { Bug } from "./bug.ts";
 
 const sources = ["migrations", "protocol", "runs", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
 
 export interface Mutant {
-  /** The compiled worker. */
+  /** The program of its worker. */
   readonly worker: string;
   remove(): void;
 }
@@ -31,33 +30,10 @@ export function buildMutant(root: string, bug: Bug): Mutant {
   const directory = mkdtempSync(join(tmpdir(), "slct-mutant-"));
   symlinkSync(resolve(root, "node_modules"), join(directory, "node_modules"));
   writeFileSync(join(directory, "package.json"), `{"type":"module"}`);
-  for (const file of sources.flatMap((path) => filesIn(root, path))) {
-    const source = readFileSync(join(root, file), "utf8");
-    const text = bug.file === file ? mutate(bug, source) : source;
-    const target = join(directory, file.replace(/\.ts$/, ".js"));
-    mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, compile(text));
-  }
+  for (const path of sources) cpSync(join(root, path), join(directory, path), { recursive: true });
+  writeFileSync(join(directory, bug.file), mutate(bug, readFileSync(join(root, bug.file), "utf8")));
   return {
-    worker: join(directory, "tools/sim/worker.js"),
+    worker: join(directory, "tools/sim/worker.ts"),
     remove: () => rmSync(directory, { recursive: true, force: true }),
   };
-}
-
-/** @param path a folder, or a TypeScript file */
-function filesIn(root: string, path: string): readonly string[] {
-  if (path.endsWith(".ts")) return [path];
-  const names = readdirSync(join(root, path), { recursive: true, encoding: "utf8" });
-  return names.filter((name) => /(?<!\.d)\.[jt]s$/.test(name)).map((name) => `${path}/${name}`);
-}
-
-/** Compiled texts by source text, because most files are the same for every bug. */
-const compiled = new Map<string, string>();
-
-function compile(text: string): string {
-  const known = compiled.get(text);
-  if (known !== undefined) return known;
-  const { code } = transformSync(text, { loader: "ts", format: "esm", target: "node26" });
-  compiled.set(text, code);
-  return code;
 }

@@ -2,7 +2,7 @@
  * How a worker reaches the bank and the history. They live in the process of the soak test, which is never killed.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { Failure } from "../../../sdk/sdk.ts";
+import { Failure } from "slct/sdk";
 import type { Order, Report } from "../../ledger/history.ts";
 import type { Outside } from "../../ledger/program/statements.ts";
 

@@ -1,8 +1,8 @@
 /**
  * One case of the ledger on a cluster that runs by itself. Each look waits until the runs of the case are at rest.
  */
-import type { Client, RunSummaryOut } from "../../../sdk/client.ts";
-import type { Workflow } from "../../../sdk/sdk.ts";
+import type { Client, RunSummaryOut } from "slct/client";
+import type { Workflow } from "slct/sdk";
 import { Bank } from "../../ledger/bank.ts";
 import type { Case } from "../../ledger/case.ts";
 import { approve, tell } from "../../ledger/customers.ts";

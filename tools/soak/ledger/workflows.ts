@@ -1,7 +1,7 @@
 /**
  * The workflows that execute the programs of the ledger. Each run draws its program from the seed in its path.
  */
-import { activity, channel, Failure, implement, typed, workflow, type Workflow } from "../../../sdk/sdk.ts";
+import { activity, channel, Failure, implement, typed, workflow, type Workflow } from "slct/sdk";
 import { numbersOf, workflowNames, type WorkflowName } from "../../ledger/case.ts";
 import type { Order, Output } from "../../ledger/history.ts";
 import { execute, type Code, type Input, type Outside } from "../../ledger/program/statements.ts";

@@ -9,12 +9,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SegmentLog } from "../../../../cluster/log/segment-log.ts";
 import { LevelStore } from "../../../../cluster/store/level-store.ts";
-import { builtFile } from "../../../../src/cli/local/project.ts";
 import { run } from "../../../cluster/disk/child.ts";
 import { needs } from "../../../needs.ts";
 
 const mebibyte = 1024 * 1024;
-const program = builtFile("test/cluster/disk/program.js");
+const program = join(import.meta.dirname, "../../../cluster/disk/program.ts");
 let root: string;
 
 beforeAll(async () => {

@@ -6,12 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { SegmentLog } from "../../../../cluster/log/segment-log.ts";
-import { builtFile } from "../../../../src/cli/local/project.ts";
 import { run, type Ended } from "../../../cluster/disk/child.ts";
 import { Random } from "../../../../tools/random.ts";
 import { needs } from "../../../needs.ts";
 
-const program = builtFile("test/cluster/disk/program.js");
+const program = join(import.meta.dirname, "../../../cluster/disk/program.ts");
 let dir: string;
 
 beforeEach(async () => {
