@@ -1,9 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { longestGap, median, percentile, summarize } from "../../tools/bench/load/statistics.ts";
-import { bucketsOf, longest } from "../../tools/bench/load/histograms.ts";
 import { spent } from "../../tools/bench/measure.ts";
 import { parseOptions } from "../../tools/bench/options.ts";
-import { sizesOf } from "../../tools/bench/runs/scale-scenarios.ts";
 import { deviations } from "../../tools/bench/slct.ts";
 import { metric } from "../../tools/bench/load/usage.ts";
 import { compare } from "../../tools/bench/turns.ts";
@@ -33,26 +31,6 @@ describe("times", () => {
   test("longest gap", () => {
     expect(longestGap([10, 12, 40, 41])).toBe(28);
     expect(longestGap([10])).toBe(0);
-  });
-});
-
-describe("the longest observation in a histogram", () => {
-  const text = (...counts: number[]) =>
-    ["0.01", "0.02", "+Inf"].map((bound, n) => `x_bucket{le="${bound}"} ${counts[n]}`).join("\n");
-  const before = bucketsOf(text(3, 4, 4), "x");
-
-  test.each([
-    ["is 0 without new ones", [3, 4, 4], 0],
-    ["is in the first bucket", [9, 10, 10], 0.01],
-    ["is in the second bucket", [9, 11, 11], 0.02],
-  ])("%s", (_, counts, wanted) => expect(longest(before, bucketsOf(text(...counts), "x"))).toBe(wanted));
-
-  test("is unknown above the last bound", () => {
-    expect(() => longest(before, bucketsOf(text(3, 4, 5), "x"))).toThrow("longer than the last bucket");
-  });
-
-  test("is read only from the metric with that name", () => {
-    expect(bucketsOf(`# HELP x y\nxx_bucket{le="1"} 5\n${text(1, 2, 3)}\nx_sum 4`, "x").size).toBe(3);
   });
 });
 
@@ -100,14 +78,6 @@ test("deviations from the defaults are found, except names, addresses and profil
   ]);
 });
 
-test("sizes grow by factors of ten, up to the wanted size or the largest one", () => {
-  const range = { smallest: 100, largest: 1_000_000 };
-  expect(sizesOf(range, 10_000)).toEqual([100, 1000, 10_000]);
-  expect(sizesOf(range, 5000)).toEqual([100, 1000, 5000]);
-  expect(sizesOf(range, 1e9)).toEqual([100, 1000, 10_000, 100_000, 1_000_000]);
-  expect(sizesOf(range, 50)).toEqual([50]);
-});
-
 describe("the command line", () => {
   test("has defaults for each kind of measurement", () => {
     expect(parseOptions([])).toMatchObject({ mode: "load", connections: [1, 16, 64, 256], command: "npm run bench" });
@@ -125,9 +95,12 @@ describe("the command line", () => {
     expect(parseOptions(["--help"])).toBeUndefined();
   });
 
-  test.each([["--rate", "0"], ["--seconds", "x"], ["--steps", "--guard"], ["--what"]])("refuses %s %s", (...argv) => {
-    expect(() => parseOptions(argv)).toThrow();
-  });
+  test.each([["--rate", "0"], ["--seconds", "x"], ["--workflows", "--guard"], ["--what"]])(
+    "refuses %s %s",
+    (...argv) => {
+      expect(() => parseOptions(argv)).toThrow();
+    },
+  );
 });
 
 test.each([

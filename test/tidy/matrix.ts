@@ -177,8 +177,6 @@ export const matrix: readonly Row[] = [
     from: within("src"),
     may: [within("src", "api", "cluster", "login", "migrations", "select", "raft"), openSdk, outside],
   },
-  // They run the tests that a catalogue names.
-  { from: within("tools/proofs"), may: [anything] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/, /^scripts\/flags\.ts$/] },
   { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },

@@ -5,17 +5,12 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 const titles = {
   workflows:
     "Workflows: rate and costs for each run (W1, W4, W9, W11), child (W5, W7), order (W13) or step; times of a whole run",
-  cells:
-    "Cells: rate and costs for each step; cpuRatio is the CPU of node and worker on two cells, divided by that on one",
   load: "Closed loop",
   open: "Open loop, latency from the time when a request should have begun",
   failover: "The leader killed under load",
-  steps: "Large requests, with small ones at the same time",
-  scale: "Scale",
   kept: "Runs that a node keeps: own memory is anonymous RSS; memory for each run is the growth in the second half",
   queries: "Queries, and the latency of commits meanwhile",
   full: "Nodes that keep many runs, in turns with empty ones: CPU and tables written are for each run and node",
-  backup: "Workflows with a continuous backup, at the same time as without one",
   guard: "Regression guard",
 };
 export type Kind = keyof typeof titles;

@@ -8,20 +8,15 @@ import { join } from "node:path";
 import { endWithParent } from "../../src/cli/local/parent.ts";
 import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found } from "./figures.ts";
 import { parseOptions, usage, type BenchOptions } from "./options.ts";
-import { backup } from "./runs/backup.ts";
-import { cells } from "./runs/cells.ts";
 import { failover } from "./runs/failover.ts";
 import { full } from "./runs/full.ts";
 import { guard } from "./runs/guard.ts";
 import { keptRuns } from "./runs/kept-runs.ts";
 import { profileText } from "./runs/profile.ts";
 import { queries } from "./runs/queries.ts";
-import { scale } from "./runs/scale.ts";
-import { steps } from "./runs/steps.ts";
 import { suite } from "./runs/suite.ts";
 import { workflows } from "./runs/workflows.ts";
 import { SlctCluster, type SlctOptions } from "./slct.ts";
-import { judgedRows } from "./targets.ts";
 
 const hottestCount = 12;
 
@@ -37,7 +32,7 @@ async function main(options: BenchOptions): Promise<void> {
     process.stderr.write(`${tables([figure])}\n`);
   };
   await measureAll(options, found);
-  process.stdout.write(`${[tables(figures), ...judgedRows(figures)].join("\n")}\n`);
+  process.stdout.write(`${tables(figures)}\n`);
   if (options.cpuProf) process.stdout.write(`\n${profileText(out, hottestCount)}\n`);
 }
 
@@ -49,22 +44,14 @@ async function measureAll(options: BenchOptions, found: Found): Promise<void> {
       return onCluster(options, (cluster) => suite(cluster, options, found));
     case "workflows":
       return inDirectory(options, (dir) => workflows(dir, options, found));
-    case "cells":
-      return inDirectory(options, (dir) => cells(dir, options, found));
     case "failover":
       return onCluster(options, (cluster) => failover(cluster, options.count, connections, found));
-    case "steps":
-      return onCluster(options, (cluster) => steps(cluster, options, found), { watchSteps: true });
-    case "scale":
-      return scale((use, nodes) => onCluster(options, use, nodes === undefined ? {} : { nodes }), options, found);
     case "kept":
       return keptRuns((use, nodes = 1) => onCluster(options, use, { nodes, watchHeap: true }), options, found);
     case "queries":
       return onCluster(options, (cluster) => queries(cluster, options, found), { nodes: options.nodes[0] ?? 1 });
     case "full":
       return inDirectory(options, (dir) => full(dir, options, found));
-    case "backup":
-      return inDirectory(options, (dir) => backup(dir, options, found));
     case "guard":
       return onCluster(options, (cluster, dir) => guard(cluster, dir, options, found));
   }
@@ -83,7 +70,7 @@ async function inDirectory(options: BenchOptions, use: (dir: string) => Promise<
 async function onCluster(
   options: BenchOptions,
   use: (cluster: SlctCluster, dir: string) => Promise<void>,
-  more: Pick<SlctOptions, "nodes" | "watchSteps" | "watchHeap"> = {},
+  more: Pick<SlctOptions, "nodes" | "watchHeap"> = {},
 ): Promise<void> {
   await inDirectory(options, async (dir) => {
     const cluster = await SlctCluster.open({

@@ -10,25 +10,21 @@ what, one of
   (nothing)        every primitive in a closed loop
   --workflows      ${workflowLoads.map(({ label, name }) => `${label} ${name}`).join(", ")};
                    with --peer restate,dbos also on these; DBOS has no replica, and is compared only with one node
-  --cells          ten steps on two cells of one node and one worker each, in turns with one cell: what does a step cost?
   --rate N         an open loop: N operations begin per second, for every workload that can do this
   --failover N     kills the leader N times under load
-  --steps          large requests: how long does each block a node, and how long do small requests wait?
-  --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
   --queries N      queries over N waiting runs: how long does each take, and how long do commits wait meanwhile?
   --full N         nodes with N runs, in turns with empty ones; --only takes
                    fill, rate, restart, check, join and member; --data keeps the filled store
-  --backup URL     the workflows with an encrypted continuous backup to this URL, at the same time as without one
   --guard          20 seconds, alternately with the previous release; exit code 1 when slct has become slower
 
 how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
-  --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs, --queries and --full (1)
-  --seconds N        duration of each measurement (8; with --workflows and --cells 3 per round)
-  --warmup N         seconds before each measurement that do not count (2; with --workflows 6, with --cells 30)
-  --rounds N         with --backup, --cells, --steps and --scale (5), and with --workflows (3)
+  --nodes N,N        the sizes of the clusters, with --workflows (1,3), --kept-runs, --queries and --full (1)
+  --seconds N        duration of each measurement (8; with --workflows 3 per round)
+  --warmup N         seconds before each measurement that do not count (2; with --workflows 6)
+  --rounds N         with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1);
                      with --full: how many runs to measure (600000)
   --against DIR      with --workflows: another built checkout of slct, as one more engine;
@@ -45,26 +41,20 @@ how
 const modes = {
   rate: "open",
   workflows: "workflows",
-  cells: "cells",
   failover: "failover",
-  steps: "steps",
-  scale: "scale",
   "kept-runs": "kept",
   queries: "queries",
   full: "full",
-  backup: "backup",
   guard: "guard",
 } as const;
 export type Mode = "load" | (typeof modes)[keyof typeof modes];
 
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
-  backup: { warmup: "15", nodes: "1,3" },
-  cells: { seconds: "3", warmup: "30" },
   full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
   queries: { nodes: "1" },
-  workflows: { seconds: "3", warmup: "6", rounds: "3", nodes: "1,3" },
+  workflows: { seconds: "3", warmup: "6", nodes: "1,3" },
 };
 
 export interface BenchOptions {
@@ -72,7 +62,6 @@ export interface BenchOptions {
   /** The number given with the flag of the mode, such as `--rate`. */
   readonly count: number;
   readonly peers: readonly string[];
-  readonly backupUrl: string;
   readonly python: string | undefined;
   readonly nodes: readonly number[];
   readonly connections: readonly number[];
@@ -105,13 +94,12 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   assertPeers(mode, peers);
   if (values.nodes !== undefined && defaults[mode]?.nodes === undefined)
     throw new Error("--nodes needs --workflows or --kept-runs");
-  const usual = { seconds: "8", warmup: "2", rounds: "5", nodes: "3", ...defaults[mode] };
-  const count = flag === "backup" ? undefined : flag && values[flag];
+  const usual = { seconds: "8", warmup: "2", rounds: "3", nodes: "3", ...defaults[mode] };
+  const count = flag && values[flag];
   return {
     mode,
     count: typeof count !== "string" ? 0 : positive(`--${flag}`, count),
     peers,
-    backupUrl: values.backup ?? "",
     python: values.python,
     nodes: (values.nodes ?? usual.nodes).split(",").map(clusterSize),
     connections: (values.connections ?? (mode === "load" ? "1,16,64,256" : "64"))
@@ -158,14 +146,10 @@ function parseFlags(argv: readonly string[]) {
     rate: text,
     workflows: yes,
     peer: { type: "string", multiple: true } as const,
-    cells: yes,
     failover: text,
-    steps: yes,
-    scale: text,
     "kept-runs": text,
     queries: text,
     full: text,
-    backup: text,
     guard: yes,
   };
   const how = {

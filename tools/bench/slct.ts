@@ -8,7 +8,6 @@ import { addToCluster, removeFromCluster } from "../../src/cli/local/membership.
 import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.ts";
 import { Connection } from "./load/connection.ts";
 import { heapFlags, heapVariables, liveHeapMiB } from "./load/heap.ts";
-import { longestStepMs, watchFlags, watchVariables } from "./load/long-steps.ts";
 import { sum } from "./load/statistics.ts";
 import { assertOnDisk, diskBytes, metric } from "./load/usage.ts";
 import type { Subject } from "./load/workload.ts";
@@ -35,12 +34,8 @@ export interface SlctOptions {
   readonly dir: string;
   /** Default 3. */
   readonly nodes?: number;
-  /** Flags whose cost is measured. No other setting may differ from the defaults. */
-  readonly flags?: readonly string[];
   /** Where each node writes its CPU profile when it ends. */
   readonly profileDir?: string;
-  /** For {@link SlctCluster.longestStepsMs}. It costs a node about 1 % of a core. */
-  readonly watchSteps?: boolean;
   /** The nodes report their heaps, which {@link SlctCluster.liveHeapsMiB} needs. */
   readonly watchHeap?: boolean;
   /** Flags of Node.js and variables that load a part of the benchmark into each node. */
@@ -56,7 +51,7 @@ export interface SlctOptions {
 
 export class SlctCluster implements Subject<Connection> {
   readonly name = "slct";
-  #options: SlctOptions;
+  readonly #options: SlctOptions;
   #cluster: ClusterFile;
   readonly #nodes = new Map<string, NodeProcess>();
 
@@ -118,15 +113,6 @@ export class SlctCluster implements Subject<Connection> {
     return Promise.all(this.apis.map(async (api) => (await fetch(`${api}/metrics`)).text()));
   }
 
-  /** The CPU time of the longest step of each node, during which it did nothing else. The window is in `Date.now()`. */
-  longestStepsMs(window: { readonly fromMs: number; readonly toMs: number }): number[] {
-    return this.ids.map((id) => longestStepMs(this.#stepsFile(id), window));
-  }
-
-  #stepsFile(id: string): string {
-    return join(this.#options.dir, `${id}.steps`);
-  }
-
   /** The heap of each node after a garbage collection. */
   liveHeapsMiB(): Promise<number[]> {
     return Promise.all(this.ids.map((id) => this.liveHeapMiB(id)));
@@ -166,21 +152,16 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   start(id: string): void {
-    const { watchSteps, watchHeap, preload, checkout } = this.#options;
+    const { watchHeap, preload, checkout } = this.#options;
     const program = checkout === undefined ? mainFile : resolve(checkout, "dist/src/main.js");
-    const probes = [...(watchSteps ? watchFlags : []), ...(watchHeap ? heapFlags : [])];
+    const probes = watchHeap ? heapFlags : [];
     const command = [process.execPath, ...this.profileFlags(id), ...probes, ...(preload?.flags ?? []), program];
     const env = {
       ...preload?.env,
-      ...(watchSteps && watchVariables(this.#stepsFile(id))),
       ...(watchHeap && heapVariables(this.#heapFile(id))),
     };
     const dir = join(this.#options.dir, "slct");
-    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), this.flags, { command, env }));
-  }
-
-  get flags(): readonly string[] {
-    return this.#options.flags ?? [];
+    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), [], { command, env }));
   }
 
   /** @throws Error with the end of the node's log */
@@ -201,10 +182,9 @@ export class SlctCluster implements Subject<Connection> {
     this.#nodes.delete(id);
   }
 
-  /** Kills the nodes that run, and starts all with these flags. */
-  async restartAll(flags: readonly string[], withinMs: number): Promise<void> {
+  /** Kills the nodes that run, and starts all. */
+  async restartAll(withinMs: number): Promise<void> {
     await Promise.all([...this.#nodes.keys()].map((id) => this.kill(id)));
-    this.#options = { ...this.#options, flags };
     for (const id of this.ids) this.start(id);
     for (const id of this.ids) await this.untilReady(id, withinMs);
   }
@@ -234,7 +214,7 @@ export class SlctCluster implements Subject<Connection> {
     for (const [id, { pid }] of this.#nodes) {
       const list = (file: string) => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");
       const variables = list("environ").map((one) => one.split("=")[0] ?? "");
-      const given = [...this.flags, ...(this.#options.preload?.flags ?? [])].map((one) => one.split("=")[0]);
+      const given = (this.#options.preload?.flags ?? []).map((one) => one.split("=")[0]);
       const found = deviations(list("cmdline"), variables).filter((one) => !given.includes(one));
       if (found.length > 0) throw new Error(`node ${id} does not run with the defaults: ${found.join(", ")}`);
     }

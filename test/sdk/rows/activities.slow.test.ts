@@ -1,5 +1,5 @@
 /**
- * Rows T: activities, as their document has them (test/scenarios/sdk-rows.md). The others are in test/sdk/worker/activity.slow.test.ts.
+ * Activities. Further tests are in test/sdk/worker/activity.slow.test.ts.
  */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

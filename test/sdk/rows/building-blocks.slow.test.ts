@@ -1,5 +1,5 @@
 /**
- * Rows R: services, objects and promises, as their documents have them (test/scenarios/sdk-rows.md).
+ * Services, objects and promises.
  */
 import { describe, expect, test } from "vitest";
 import { Failure, object, workflow, service, type ObjectDefinition, type RunContext } from "../../../sdk/sdk.ts";

@@ -140,7 +140,7 @@ async function restart(setup: Setup, nodes: Nodes): Promise<void> {
   const { cluster, clock } = nodes;
   await underLoad(setup, nodes, () => Promise.resolve());
   if (setup.nodes > 1) clock.set(1);
-  setup.found("restart", { seconds: await secondsOf(() => cluster.restartAll(cluster.flags, readyMsMax)) });
+  setup.found("restart", { seconds: await secondsOf(() => cluster.restartAll(readyMsMax)) });
   if (!isChosen("check", setup.options.only)) return;
   const readyMs = Date.now();
   const checkedMs = () =>
