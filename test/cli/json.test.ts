@@ -15,9 +15,17 @@ describe.each([
   ["small", "a"],
   ["large", "a".repeat(1024 * 1024)],
 ])("an error in a %s file", (_, first) => {
-  test.each(['"b": oops', '"b": 1,}', "'b': 1", '"b": "x', '"b": 12345678901234567890', "// b"])(
-    "names the line of %s",
-    (third) => expect(errorOf(`{\r\n  "a": "${first}",\r\n  ${third}\r\n}\r\n`)).toContain("in line 3"),
+  test.each([
+    '"b": oops',
+    '"b": 1,}',
+    "'b': 1",
+    '"b": "x',
+    '"b": 12345678901234567890',
+    '"b": 1e-999',
+    '"a": 2',
+    "// b",
+  ])("names the line of %s", (third) =>
+    expect(errorOf(`{\r\n  "a": "${first}",\r\n  ${third}\r\n}\r\n`)).toContain("in line 3"),
   );
 
   test("names the line of a comment before the value", () => {

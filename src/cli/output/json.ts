@@ -1,8 +1,8 @@
 /**
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
-import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
 import { compactJson } from "../../../api/wire/json/reader.ts";
+import type { SlctError } from "../../../protocol/errors.ts";
 import { isBigInt, plainView } from "../../../protocol/forms.ts";
 import type { Json } from "../../../protocol/http/responses.ts";
 import { countText } from "../../../runs/views/phrase.ts";
@@ -14,37 +14,53 @@ import { UsageError } from "../errors.ts";
 import type { Suggest } from "./suggestions.ts";
 import { cut, visible } from "./text.ts";
 
-/** The lossless parser needs some 30 bytes of memory for each character of a string. */
-const losslessLengthMax = 1024 * 1024;
 const hintsMax = 10;
 const hintColumns = 36;
 
-/** Numbers that JavaScript writes as they were read. The others stay text in a {@link LosslessNumber}. */
-const readNumber = (text: string) =>
-  isSafeNumber(text) && String(Number(text)) === text ? Number(text) : new LosslessNumber(text);
+const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => Json };
 
+/** A number that JavaScript would write in another way stays raw text. */
 export function readJson(text: string): Json {
-  return parse(text, undefined, readNumber) as Json;
+  return JSON.parse(text, (_name, value: Json, context?: { readonly source: string }) =>
+    typeof value === "number" && context && context.source !== String(value) ? rawJSON(context.source) : value,
+  ) as Json;
 }
 
 /** Parses a value for the code of a workflow, which has only the numbers of JavaScript. @throws UsageError */
 export function inputOf(text: string): Json {
-  if (text.length > losslessLengthMax) return largeInputOf(text);
-  const value = valueOf(text);
+  checkJson(text);
   checkNumbers(text);
-  return parse(writeJson(value), undefined, Number) as Json;
+  return JSON.parse(text) as Json;
 }
 
+/** The reader of the nodes names the line of each mistake, and refuses a key that `JSON.parse` would overwrite. */
+function checkJson(text: string): void {
+  try {
+    compactJson(Buffer.from(text), { jsonDepthMax: unparsed.depthMax, jsonValuesMax: Infinity });
+  } catch (error) {
+    const { code, message } = error as SlctError;
+    if (code === "unsafe_number") checkNumbers(text);
+    const shown = hideSecrets(text)
+      .replace(/\s+/g, " ")
+      .replace(/^(.{60}).+/u, "$1…");
+    const advice = `Text needs quotes, '"…"', or the option --text.`;
+    throw new UsageError(`not JSON: ${shown}`, /^\s*[[{"]|\n\s*\S/.test(text) ? hideSecrets(message) : advice);
+  }
+}
+
+/** Refuses the numbers that are too large to be exact, and those that would become 0. */
 function checkNumbers(text: string): void {
   let isInString = false;
   for (const { 0: token, index } of text.matchAll(/\\.|"|-?\d[\d.eE+-]*/g)) {
     if (token === '"') isInString = !isInString;
-    else if (!isInString && !isSafeNumber(token, { approx: true }))
-      throw new UsageError(
-        `a workflow cannot read ${token} exactly${lineOf(text, index)}`,
-        "Put the number in quotes.",
-      );
+    else if (!isInString && !isExact(token))
+      throw new UsageError(`cannot read ${token} exactly${lineOf(text, index)}`, "Put the number in quotes.");
   }
+}
+
+function isExact(token: string): boolean {
+  const size = Math.abs(Number(token));
+  return size === 0 ? !/^[^eE]*[1-9]/.test(token) : size <= Number.MAX_SAFE_INTEGER;
 }
 
 /** Empty for a text of one line. */
@@ -52,31 +68,10 @@ function lineOf(text: string, at: number): string {
   return text.trimEnd().includes("\n") ? ` in line ${text.slice(0, at).split("\n").length}` : "";
 }
 
-function largeInputOf(text: string): Json {
-  let value: Json;
-  try {
-    value = JSON.parse(text) as Json;
-  } catch {
-    throw new UsageError(`the value is not JSON${mistakeIn(text)}`, "For other content, add --text or --bytes.");
-  }
-  checkNumbers(text);
-  return value;
-}
-
-/** The errors of `JSON.parse` do not all have a position, so this asks the reader of the nodes. */
-function mistakeIn(text: string): string {
-  try {
-    compactJson(Buffer.from(text), { jsonDepthMax: unparsed.depthMax, jsonValuesMax: Infinity });
-    return "";
-  } catch (error) {
-    return hideSecrets((error as Error).message.replace(/^The JSON is not acceptable|\.$/g, ""));
-  }
-}
-
 /** The plain view of a value that the client has restored. */
 export function plainOf(value: unknown): Json {
   const stored = storeResult(value, unparsed).value;
-  return plainView(stored, (form) => (isBigInt(form) ? new LosslessNumber(form.value) : undefined));
+  return plainView(stored, (form) => (isBigInt(form) ? rawJSON(form.value) : undefined));
 }
 
 /** A value for people: its references and bytes are words. */
@@ -99,11 +94,13 @@ export function fetchHints(shown: unknown, suggest: Suggest): string[] {
 /** One line. Control characters and marks of direction are escaped, because a terminal may obey them. */
 export function writeJson(value: unknown, indent?: number): string {
   // Only the indentation has line ends. All else that `visible` escapes is inside of strings.
-  return (stringify(value, withBytesAsJson, indent) ?? "null").split("\n").map(visible).join("\n");
+  return (JSON.stringify(value, withBytesAsJson, indent) ?? "null").split("\n").map(visible).join("\n");
 }
 
-function withBytesAsJson(_name: string, value: unknown): unknown {
-  return isUint8Array(value) ? { $slct: "bytes", base64: toBase64(value) } : value;
+/** A `Buffer` is read from its holder, because `value` is what its `toJSON` has returned. */
+function withBytesAsJson(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+  const given = this[name];
+  return isUint8Array(given) ? { $slct: "bytes", base64: toBase64(given) } : value;
 }
 
 /**
@@ -113,15 +110,6 @@ function withBytesAsJson(_name: string, value: unknown): unknown {
  */
 export function valueOf(text: string, plain = false): Json {
   if (plain) return text;
-  try {
-    return readJson(text);
-  } catch (error) {
-    const shown = hideSecrets(text)
-      .replace(/\s+/g, " ")
-      .replace(/^(.{60}).+/u, "$1…");
-    const { message } = error as Error;
-    const reason = message.replace(/ at position (\d+)$/, (place, at: string) => lineOf(text, Number(at)) || place);
-    const advice = `Text needs quotes, '"…"', or the option --text.`;
-    throw new UsageError(`not JSON: ${shown}`, /^\s*[[{"]|\n\s*\S/.test(text) ? reason : advice);
-  }
+  checkJson(text);
+  return readJson(text);
 }
