@@ -28,7 +28,8 @@ const real = ["test/{e2e,faults,integrations}/**/*.test.ts", "test/migrations/{p
 /** The tests with real processes that every change has to pass. `--mode core` leaves out the others. */
 const core = {
   real: [
-    "test/e2e/deploy/packages.test.ts",
+    "test/e2e/deploy/{image,packages}.test.ts",
+    "test/e2e/start.test.ts",
     "test/e2e/sdk/{commonjs,tutorial}.test.ts",
     "test/faults/crash-sites.test.ts",
     "test/integrations/clients/python-{packages,workflows}*.test.ts",
