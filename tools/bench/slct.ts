@@ -34,6 +34,8 @@ export interface SlctOptions {
   readonly dir: string;
   /** Default 3. */
   readonly nodes?: number;
+  /** Flags of the nodes. No other setting may differ from the defaults. */
+  readonly flags?: readonly string[];
   /** Where each node writes its CPU profile when it ends. */
   readonly profileDir?: string;
   /** The nodes report their heaps, which {@link SlctCluster.liveHeapsMiB} needs. */
@@ -152,7 +154,7 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   start(id: string): void {
-    const { watchHeap, preload, checkout } = this.#options;
+    const { flags = [], watchHeap, preload, checkout } = this.#options;
     const program = checkout === undefined ? mainFile : resolve(checkout, "dist/src/main.js");
     const probes = watchHeap ? heapFlags : [];
     const command = [process.execPath, ...this.profileFlags(id), ...probes, ...(preload?.flags ?? []), program];
@@ -161,7 +163,7 @@ export class SlctCluster implements Subject<Connection> {
       ...(watchHeap && heapVariables(this.#heapFile(id))),
     };
     const dir = join(this.#options.dir, "slct");
-    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), [], { command, env }));
+    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), flags, { command, env }));
   }
 
   /** @throws Error with the end of the node's log */
@@ -214,7 +216,9 @@ export class SlctCluster implements Subject<Connection> {
     for (const [id, { pid }] of this.#nodes) {
       const list = (file: string) => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");
       const variables = list("environ").map((one) => one.split("=")[0] ?? "");
-      const given = (this.#options.preload?.flags ?? []).map((one) => one.split("=")[0]);
+      const given = [...(this.#options.flags ?? []), ...(this.#options.preload?.flags ?? [])].map(
+        (one) => one.split("=")[0],
+      );
       const found = deviations(list("cmdline"), variables).filter((one) => !given.includes(one));
       if (found.length > 0) throw new Error(`node ${id} does not run with the defaults: ${found.join(", ")}`);
     }

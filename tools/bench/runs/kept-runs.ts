@@ -13,7 +13,9 @@ import { signalled } from "../workflows/definitions.ts";
 import { repeat } from "../workflows/round.ts";
 import { openSlct, type SlctEngine } from "../workflows/slct-engine.ts";
 import { nodesText, tenSteps } from "../workflows/workloads.ts";
-import type { OnCluster } from "./scale.ts";
+
+/** Opens a cluster for `use`. */
+type OnCluster = (use: (cluster: SlctCluster) => Promise<void>, nodes?: number) => Promise<void>;
 
 const sampleCount = 10;
 /** Starts are faster than the worker, so it needs time to bring all runs to their wait. */
