@@ -84,7 +84,7 @@ export const channelRoutes: Rows = {
     body: "SendBody",
     responses: { 200: "Result" },
     errors: [...bodyErrors, "not_ready"],
-    description: ["docs/api/reference.md#channels has the rules of `wait`."],
+    description: ["docs/states.md#channels has the rules of `wait`."],
   },
   "POST /channel/{chan}/recv": {
     right: "names",

@@ -58,7 +58,7 @@ export const stateRoutes: Rows = {
     tagged: true,
     errors: [...bodyErrors, ...held, ...resolved, "result_not_processed", "select_dropped", "owed", "callback_blocked"],
     description: [
-      "docs/api/reference.md#commit has the rules of a commit. With `?wait=30&lease=30`, the response is the state with its next result, as from a poll. If the state ends or gets no result in time, you get the usual response.",
+      "docs/states.md#commit has the rules of a commit. With `?wait=30&lease=30`, the response is the state with its next result, as from a poll. If the state ends or gets no result in time, you get the usual response.",
       "",
       "The whole request takes effect, or nothing does. Its fields apply in this order: `Cancel`, `Make`, `Close`, `Journal`, `Own`, the new selects, `Spawn`, `Disown`.",
       "",

@@ -27,7 +27,7 @@ const quietCurl = 'curl() { command curl -s "$@"; }';
 
 const [, program = ""] = /```ts\n([\s\S]*?)```/.exec(read("README.md")) ?? [];
 
-test.runIf(needs("bash", "curl")).each(["docs/api/reference.md", "docs/operations.md"])(
+test.runIf(needs("bash", "curl")).each(["docs/api/states.md", "docs/operations.md"])(
   "the commands of %s print what it shows",
   async (page) => {
     const cluster = await ProcessCluster.open(3);

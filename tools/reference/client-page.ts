@@ -34,7 +34,7 @@ export function clientPage(declarations: Declarations): string {
     "Client reference",
     "the docstrings of `slct/client`",
     'A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`. Methods that send a request return a promise of the given type. A list has pages: pass its `Cursor` as `cursor` to get the next one. ' +
-      "Types that end in `Out` are the responses of the [HTTP API](../api/reference.md). [Error codes](errors.md) explains what the calls throw.",
+      "Types that end in `Out` are the responses of the [HTTP API](../states.md). [Error codes](errors.md) explains what the calls throw.",
     "## Options of `createClient`",
     optionsList(requiredFirst(members("ClientOptions"))),
     "The option `retry` has these fields:",

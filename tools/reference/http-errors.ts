@@ -20,7 +20,7 @@ The \`type\` is a path. Each node and each host explains the error there, withou
 
 A request that gets an error has changed nothing, with these exceptions:
 
-- After \`timeout\` or \`internal\`, the request may have taken effect. [Retry it](reference.md#retry-a-request) with the same \`Request-Id\`.
+- After \`timeout\` or \`internal\`, the request may have taken effect. [Retry it](rules.md#retry-a-request) with the same \`Request-Id\`.
 - A [change of a run](runs.md#signal-ask-and-cancel) can take several writes. After \`no_leader\` or \`overloaded\`, a part of it may be done, so retry it in the same way.
 - After \`refused\`, \`invalid_value\` or \`unanswered\`, the run has received the request of \`ask\`.
 - A refused \`tell\`, or a refused \`POST /select\` with \`Make\`, may have made its channel. It has sent no value.

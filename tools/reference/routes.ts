@@ -45,11 +45,11 @@ export function routesPage(): string {
   const page = [
     "# Routes",
     "This page has every route of the HTTP API, and is generated from `GET /openapi.json`. " +
-      "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../api/reference.md), and the codes in [HTTP errors](../api/errors.md). " +
+      "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../states.md), and the codes in [HTTP errors](../api/errors.md). " +
       "A field with `?` can be missing, and a field or parameter without a type is a string. The fields for SDKs are described only in `/openapi.json`. A request that succeeds gets 200, unless its route names other statuses.",
     [...byTag.keys(), "Schemas"].map(linkTo).join(" · "),
     "## Rules of all routes",
-    "These rules add to [the main ones](../api/reference.md#rules-of-all-routes).",
+    "These rules add to [the main ones](../api/rules.md).",
     commonRules.join("\n"),
     "## Common parameters",
     "Parameters with a capital letter are headers, and those in braces are parts of the path. All others belong in the query.",

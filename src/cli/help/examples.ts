@@ -142,7 +142,7 @@ const commandsByPage: Readonly<Record<string, readonly string[]>> = {
   "sdk/schedules.md": ["schedule"],
   "sdk/limits.md": ["limit", "definition"],
   "sdk/values.md": ["value"],
-  "api/reference.md": ["chan", "state", "events"],
+  "states.md": ["chan", "state", "events"],
   "embedded.md": ["embed"],
   "production.md": ["init", "check", "serve"],
   "configuration.md": ["config"],

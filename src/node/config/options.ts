@@ -195,7 +195,7 @@ export const options = {
     default: 24 * hourMs,
     ...rangeOf("callbackRetryMs"),
     about:
-      "how long a failing callback is tried before its state is paused. A state can set [its own limit](api/reference.md#callbacks)",
+      "how long a failing callback is tried before its state is paused. A state can set [its own limit](states.md#callbacks)",
   }),
   callbackTimeoutMs: integer("ms", {
     default: 10_000,

@@ -1,5 +1,5 @@
 /**
- * The rules that all routes share, besides those of docs/api/reference.md. Each string is a line of Markdown.
+ * The rules that all routes share, besides those of docs/api/rules.md. Each string is a line of Markdown.
  */
 
 export const commonRules = [

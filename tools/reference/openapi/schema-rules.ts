@@ -5,7 +5,7 @@ import type { BodyName } from "../../../api/contract.ts";
 
 export const schemaRules: Readonly<Record<string, readonly string[]>> = {
   Case: [
-    "docs/api/reference.md#create-a-state lists the kinds of cases, whose `Op` can also be its number from 1. A time in the past is due at once.",
+    "docs/states.md#create-a-state lists the kinds of cases, whose `Op` can also be its number from 1. A time in the past is due at once.",
     "",
     '**The result of one run.** A later run with the same ID uses the same channel `ID/result`. If the run of `OfRun` is gone when the select begins, the case fires at once, with `Closed`, and the `Data` `{"error": {"code": "gone", …}}`. A state does not store `OfRun`.',
     "",
@@ -56,7 +56,7 @@ export const schemaRules: Readonly<Record<string, readonly string[]>> = {
     "",
     "With tokens, your response has the rights and the limit of states of the token that set the callback. If that token may no longer write the state, the call fails without being made.",
     "",
-    "slct retries a failed call with a backoff (docs/api/reference.md#failed-calls). The state is `paused` after `Retry.For`. Without that, an `AttemptsMax` of the state applies, or else `--callback-retry-ms`.",
+    "slct retries a failed call with a backoff (docs/api/states.md#failed-callbacks). The state is `paused` after `Retry.For`. Without that, an `AttemptsMax` of the state applies, or else `--callback-retry-ms`.",
     "",
     "- If your service is overloaded, respond with 429, or add `Retry-After` to any failure. The node then makes no calls to this URL for that time: 1 s without the header, and 5 minutes at most. After that it makes one call, and each response allows one more concurrent call.",
     "- After five failed connections to a host, the node retries only one of that host's states, at least every 30 s. The others stay `pending`, with the same `LastError`.",
