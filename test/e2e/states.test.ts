@@ -209,5 +209,5 @@ test("a callback that drops a waiting select finds `Cancel` in `LastError`", asy
     Callback: { Type: 1, URI: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` },
     Selects: [...Selects, { ID: "bid", Cases: [{ Op: "recv", Chan: "bids" }] }],
   });
-  expect(await waitFor("the error", async () => (await read("dropped")).LastError)).toMatch(/bid.*Cancel/);
+  expect(await waitFor("the error", async () => (await read("dropped")).LastError)).toMatch(/Cancel: bid$/);
 });

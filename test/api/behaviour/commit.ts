@@ -55,6 +55,7 @@ describe("§2 commit", () => {
     const response = await http.put(id, { Lock: held.Lock, Selects: [] });
     expectProblem(response, 422, "select_dropped");
     expect(response.text).toContain('"2"');
+    expect(response.text).toContain("Cancel");
   });
 
   test("an unresolved select that changed: 422 select_dropped", async () => {

@@ -52,7 +52,7 @@ export const schemaRules: Readonly<Record<string, readonly string[]>> = {
     "",
     "A response with a state is a commit. Unlike in a `PUT`, `Callback` stays unless you send `null`. A redirect is a failed call.",
     "",
-    'Many frameworks respond with an object of their own, such as `{"status": "success", "data": null}`, which must not end a run by accident. So a body without `Selects` counts as a state only if it has the `Lock`, or has nothing but fields of a state. `"Selects": []` always ends the run.',
+    'Many frameworks respond with an object of their own, such as `{"status": "success", "data": null}`, which must not end a state by accident. So a body without `Selects` counts as a state only if it has the `Lock`, or has nothing but fields of a state. To end a state, send `"Selects": []`, and name its waiting selects in `Cancel` (docs/states.md#end-a-state).',
     "",
     "With tokens, your response has the rights and the limit of states of the token that set the callback. If that token may no longer write the state, the call fails without being made.",
     "",
