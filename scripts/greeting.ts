@@ -1,6 +1,7 @@
 /**
  * The first commands to try, which `npm start` prints. A user can copy and run each of them.
  */
+import { join } from "node:path";
 
 /** @param apis base URLs of the nodes, at least one */
 export function greeting(apis: readonly string[], data: string): string {
@@ -9,21 +10,20 @@ export function greeting(apis: readonly string[], data: string): string {
 slct is running: ${apis.join("  ")}
 Data: ${data}. Stop: Ctrl-C.
 
+Store a state that waits in a select, send it a value through another node, and poll for it:
+
+  curl -X PUT ${first}/state/hello --json '{"Selects": [{"ID": "hi", "Cases": [{"Op": "recv", "Chan": "hi"}]}]}'
+  curl ${second}/channel/hi/send --json '{"Data": "world"}'
+  curl '${third}/state/poll?prefix=hello&wait=30'
+
+A polling worker and a callback worker in five minutes: docs/states.md
+The callback secret is webhookSecret in ${join(data, "cluster.json")}.
+
 Run a workflow with a step, a signal and a timer:
 
-  node dist/examples/hello.js
+  node examples/hello.ts
 
 See what it did, at ${first}/console or with: npx slct run ls
-
-Or with curl. Keep only the worker running, in another terminal:
-
-  node dist/examples/hello.js --worker
-
-Start a run, signal it through another node, and wait for its result:
-
-  curl -X PUT ${first}/run/refund%2F17 -H content-type:application/json -d '{"Input": 30}'
-  curl ${second}/run/refund%2F17/tell -H content-type:application/json -d '{"Inbox": "approve", "Data": "finance"}'
-  curl '${third}/run/refund%2F17?until=ended&wait=30'
 
 A guided tour, with a kill -9 of the leader: npm run tour
 `;

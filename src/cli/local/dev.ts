@@ -9,6 +9,7 @@ import { onSignal } from "../../node/signals.ts";
 import { UsageError } from "../errors.ts";
 import { openCluster, type Wanted } from "./cluster-file.ts";
 import { isFree } from "../../node/free-ports.ts";
+import { projectDir } from "./project.ts";
 import { runNodes, untilStopped } from "./run-nodes.ts";
 
 interface DevOptions extends Wanted {
@@ -36,6 +37,9 @@ export async function dev(flags: readonly string[], { data, demo, ...wanted }: D
       process.stdout.write(`slct is running: ${apis.join("  ")}
 Console: ${apis[0]}/console
 Data: ${data ?? `${dir}, deleted at the end (--data DIR keeps it)`}. Stop: Ctrl-C.
+
+States over HTTP, with a polling worker and a callback worker: ${join(projectDir, "docs/states.md")}
+The callback secret is webhookSecret in ${join(dir, "cluster.json")}.
 
 `);
       const ended = Promise.race([stopped, Promise.all(nodes.map((node) => node.ended))]);

@@ -46,6 +46,9 @@ test.runIf(needs("bash"))("the lines of `slct dev` work, and nothing stays behin
 
   const data = /Data: (.*?),/.exec(dev.printed.out)?.[1] ?? "";
   expect(existsSync(data)).toBe(true);
+  const named = (pattern: RegExp) => readFileSync(pattern.exec(dev.printed.out)?.[1] ?? "", "utf8");
+  expect(named(/callback worker: (.*)/)).toContain("# States and channels");
+  expect(named(/webhookSecret in (.*)\.$/m)).toContain("whsec_");
   expect(await interrupt(dev)).toBe(0);
   expect([existsSync(data), await isFree(port)]).toEqual([false, true]);
 });
