@@ -1,5 +1,5 @@
 /**
- * The program of the README: a select across workflows. Run it with `node dist/examples/couriers.js`.
+ * The program of the README: a select across workflows. Run it with `node examples/couriers.ts`.
  */
 import { embed } from "slct/embedded";
 import { channel, worker, workflow } from "slct/sdk";

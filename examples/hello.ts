@@ -1,5 +1,5 @@
 /**
- * A workflow, a worker and a client in one program. Run `npm start`, then `node dist/examples/hello.js [endpoint…]`.
+ * A workflow, a worker and a client in one program. Run `npm start`, then `node examples/hello.ts [endpoint…]`.
  * With `--worker` it only serves the workflow, for runs that others start.
  */
 import { parseArgs } from "node:util";

@@ -1,6 +1,6 @@
 /**
  * The workflow of the example in docs/sdk/activities.md: it calls an activity that worker.py serves, and waits for the
- * approval that web.py sends. Run `npm start`, then `node dist/examples/invoices/workflow.js [endpoint…]`.
+ * approval that web.py sends. Run `npm start`, then `node examples/invoices/workflow.ts [endpoint…]`.
  */
 import { activity, typed, worker, workflow } from "slct/sdk";
 

@@ -12,8 +12,9 @@ import { build } from "esbuild";
 import { chatHandler } from "slct/ai";
 import type { Client } from "slct/client";
 
-/** This file runs in dist/, and the page is not copied there. */
-const source = (name: string) => fileURLToPath(new URL(`../../../examples/support/page/${name}`, import.meta.url));
+/** The installed package runs this file in dist/, and the page is not copied there. */
+const page = import.meta.url.endsWith(".ts") ? "page" : "../../../examples/support/page";
+const source = (name: string) => fileURLToPath(new URL(`${page}/${name}`, import.meta.url));
 
 /** Listens on loopback only, because the example has no login. @returns the address of the page */
 export async function serveChat(client: Client, port: number): Promise<string> {

@@ -18,14 +18,15 @@ interface Loaded {
 type Exports = Partial<Record<string, unknown>>;
 
 const example = "The file is a module such as: export const workflows = [order, billing];";
-const forTypeScript = "For TypeScript, install tsx in your project (npm install -D tsx), or give the compiled file.";
+const forTypeScript =
+  "Node.js runs TypeScript whose imports end in .ts, and which has no enums or parameter properties. Otherwise give the compiled file.";
 
 /** @throws UsageError */
 export async function loadWorkflows(file: string): Promise<Loaded> {
   const path = resolve(file);
   if (!existsSync(path)) throw new UsageError(`${file} does not exist`, example);
   const isTypeScript = /\.[cm]?tsx?$/.test(path);
-  // Importing tsx registers it. Without it, newer releases of Node.js load most TypeScript by themselves.
+  // Importing tsx registers it. Without it, Node.js strips the types itself.
   const lacksLoader = isTypeScript && (await packageAt(path, "tsx")) === undefined;
   const module = await exportsOf(path).catch((error: unknown) => {
     const why = error instanceof Error ? error.message : String(error);
