@@ -23,9 +23,8 @@ if (values.worker) {
   process.exit();
 }
 
-const running = worker({ workflows: [refund], endpoints });
+await using _ = worker({ workflows: [refund], endpoints });
 const client = createClient({ endpoints });
 const run = await client.start(refund, 30);
 await run.tell("approve", "finance");
 console.log(await run.result());
-await running.stop();

@@ -15,7 +15,7 @@ import type { Runtime } from "./runtime.ts";
 export interface Worker {
   /** The number of runs that execute now. */
   readonly running: number;
-  /** Takes no new tasks, and resolves when all runs are committed or released. */
+  /** Takes no new tasks, and resolves when all runs are committed or released. `await using` calls it. */
   stop(): Promise<void>;
   /** Resolves when the worker has stopped. */
   readonly stopped: Promise<void>;

@@ -44,7 +44,7 @@ export interface Embedded {
   readonly token: string;
   /**
    * Stops the node in order, unless another program or another call of `embed` still uses it. Stop your workers first.
-   * Without this call the node stops 10 seconds after the program.
+   * `await using` calls it. Without this call the node stops 10 seconds after the program.
    */
   readonly close: () => Promise<void>;
   /** Calls `close`, for `await using node = await embed(…)`. A worker that is declared after the node stops before it. */

@@ -297,7 +297,7 @@ export class TestCluster {
     return lines.join("; ") || "there is no run";
   }
 
-  /** Ends the cluster. Open requests fail with `unreachable`. */
+  /** Ends the cluster. Open requests fail with `unreachable`. `await using` calls it. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const one of this.#workers.keys()) one.kill();

@@ -109,9 +109,12 @@ export class Declarations {
   }
 }
 
-/** Leaves out private and internal fields, those that only carry a type, and those of built-in types such as `Error`. */
+/**
+ * Leaves out private and internal fields, those that only carry a type, those of built-in types such as `Error`, and those
+ * whose key is a symbol.
+ */
 function isListed(symbol: ts.Symbol): boolean {
-  const isInternal = /^[~#]/.test(symbol.name) || symbol.getJsDocTags().some(({ name }) => name === "internal");
+  const isInternal = /^([~#]|__@)/.test(symbol.name) || symbol.getJsDocTags().some(({ name }) => name === "internal");
   return !isInternal && (symbol.declarations ?? []).some((one) => !one.getSourceFile().isDeclarationFile);
 }
 

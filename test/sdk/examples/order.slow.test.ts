@@ -11,22 +11,20 @@ declare module "vitest" {
 }
 
 test("an order is shipped two hours after it was paid", async () => {
-  const cluster = createTestCluster();
+  await using cluster = createTestCluster();
   cluster.worker({ workflows: [order] });
   const run = await cluster.client.start(order, { id: "17", total: 30 });
   await cluster.client.send(paid("17"), { amount: 30 }, { wait: "1s" });
   await cluster.advance("2 hours");
   expect(await run.result()).toMatch(/^order 17: shipped, receipt /);
-  await cluster.close();
 });
 
 test("an order that nobody pays ends after a day", async () => {
-  const cluster = createTestCluster();
+  await using cluster = createTestCluster();
   cluster.worker({ workflows: [order] });
   const run = await cluster.client.start(order, { id: "17", total: 30 });
   await cluster.advance("1 day");
   expect(await run.result()).toBe("order 17: late");
-  await cluster.close();
 });
 
 test("an order waits for its payment, for a day", async () => {
