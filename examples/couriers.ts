@@ -18,10 +18,9 @@ const courier = workflow("courier", { version: 1 }, async (p) => {
   if (r.tag === "job" && r.ok) await p.step("drive", () => console.log(`${p.info.key} delivers ${r.value}`));
 });
 
-const { client } = await embed({ dir: ".slct-data" }); // no server to start
-const running = worker({ workflows: [order, courier], client });
-const piano = await client.start(order, "a piano");
-const shift = await client.start(courier, null, { id: "van-7", ifEnded: "restart" });
+await using node = await embed({ dir: ".slct-data" }); // no server to start
+await using _ = worker({ workflows: [order, courier], client: node.client });
+const piano = await node.client.start(order, "a piano");
+const shift = await node.client.start(courier, null, { id: "van-7", ifEnded: "restart" });
 await shift.result();
 console.log(await piano.result()); // sent by van
-await running.stop();

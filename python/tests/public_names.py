@@ -172,8 +172,8 @@ def test_an_agent(slct_cluster):
     assert run.result() == "looked up / refunded by finance"
 
 
-def test_the_readme(slct_cluster):
-    from readme import refund
+def test_the_concepts(slct_cluster):
+    from concepts import refund
 
     slct_cluster.worker(workflows=[refund])
     approved, late = (slct_cluster.client.start(refund, 30) for _ in range(2))

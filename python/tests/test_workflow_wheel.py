@@ -101,9 +101,9 @@ def test_embed_and_the_module_use_the_node_of_the_wheel(env, python, tmp_path):
     assert run(python, "program.py", cwd=tmp_path, env=env) == "order/17\n"
 
 
-def test_the_public_names_and_the_code_of_the_readme(env, tmp_path, cluster, name):
-    [readme] = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
-    (tmp_path / "readme.py").write_text(readme)
+def test_the_public_names_and_the_code_of_the_concepts(env, tmp_path, cluster, name):
+    [concepts] = re.findall(r"```python\n(.*?)```", (ROOT / "docs/concepts.md").read_text(), re.DOTALL)
+    (tmp_path / "concepts.py").write_text(concepts)
     for file in ("public_names.py", "scripted_agents.py"):
         shutil.copy(Path(__file__).with_name(file), tmp_path)
     env |= {"SLCT_ENDPOINTS": ",".join(cluster.endpoints), "SLCT_NAMESPACE": name}
