@@ -462,7 +462,7 @@ export interface RunContext {
   reject(promise: string, error: Error): void;
 
   /**
-   * Executes `body` until it returns `p.done(value)`. Each iteration gets the loop state that the previous one has
+   * Executes `body` until it returns `p.done(value)`. Each iteration gets the carry that the previous one has
    * returned. `body` must use the `p` that it gets.
    */
   loop<Carry, R = void>(

@@ -21,7 +21,7 @@ export interface DefinitionOptions<Input>
   /** Raise it when you change the steps, waits or calls of the code. */
   readonly version: number | string;
   /**
-   * Moves open runs of earlier versions to this one. A function can also convert the input and the loop state
+   * Moves open runs of earlier versions to this one. A function can also convert the input and the carry
    * (`carry`). Default false.
    * @remarks
    * - A new version can add cases to a select at which runs wait, except for `p.idle`. Old timers keep their times. An

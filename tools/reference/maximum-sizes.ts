@@ -35,7 +35,7 @@ const ofRuns = [
   ],
   ["one value, with a [store](sdk/values.md#large-values)", mebibytes(valueBytesMax), "The run is paused."],
   [
-    "one commit: the input, new results, the loop state, variables and sent values",
+    "one commit: the input, new results, the carry of a loop, variables and sent values",
     `${mebibytes(api.bodyBytesMax)}, without large values`,
     "The run is paused, and its problem names the largest part.",
   ],

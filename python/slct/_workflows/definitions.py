@@ -191,7 +191,7 @@ def workflow(
 
     If the input does not fit the type hint, the run fails with `invalid_value`. It also fails if the input leaves out a
     field whose default changes, such as `default_factory=uuid4`, because each replay would read another value. Such a
-    signal or request is refused, and such a result, promise or loop state pauses the run.
+    signal or request is refused, and such a result, promise or carry pauses the run.
 
     If a validator or a changed hint refuses an accepted value in a replay, the run is paused.
 

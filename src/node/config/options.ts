@@ -150,7 +150,7 @@ export const options = {
     default: 10,
     ...rangeOf("attemptsMax"),
     about:
-      "a state is paused after this many task deliveries without a commit. For states with a callback, `--callback-retry-ms` applies instead",
+      "a state is paused after this many deliveries without a commit. For states with a callback, `--callback-retry-ms` applies instead",
   }),
   retentionMs: integer("ms", {
     default: 168 * hourMs,

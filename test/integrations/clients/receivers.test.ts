@@ -23,25 +23,24 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 test.runIf(needs("python3", "bash", "curl"))("the receiver in Python", async () => {
-    // The port of the node is inserted last, because it can contain 3000.
-    const here = (text: string) =>
-      atPort(text.replaceAll("3000", String(port)), cluster.port);
-    const file = join(cluster.dir, "receiver.py");
-    writeFileSync(file, here(block("python")));
-    const { webhookSecret: SECRET } = JSON.parse(readFileSync(join(cluster.dir, "cluster.json"), "utf8")) as {
-      webhookSecret: string;
-    };
-    const receiver = spawn("python3", [file], { env: { ...process.env, SECRET }, stdio: "ignore" });
-    const ended = once(receiver, "exit");
-    try {
-      const unsigned = { method: "POST", headers: { "webhook-timestamp": "0" } };
-      const refusal = () => fetch(`http://127.0.0.1:${port}`, unsigned).catch(() => undefined);
-      expect(await waitFor("the receiver", refusal)).toMatchObject({ status: 401 });
-      await runAll([here(block("sh")).replaceAll("curl", "curl -s")], cluster.dir);
-      const { body } = await cluster.call("/state/invoice-18?until=done&wait=30");
-      expect(body).toMatchObject({ Status: "done", Data: { total: 30, paid: "30 EUR" } });
-    } finally {
-      receiver.kill();
-      await ended;
-    }
-  });
+  // The port of the node is inserted last, because it can contain 3000.
+  const here = (text: string) => atPort(text.replaceAll("3000", String(port)), cluster.port);
+  const file = join(cluster.dir, "receiver.py");
+  writeFileSync(file, here(block("python")));
+  const { webhookSecret: SECRET } = JSON.parse(readFileSync(join(cluster.dir, "cluster.json"), "utf8")) as {
+    webhookSecret: string;
+  };
+  const receiver = spawn("python3", [file], { env: { ...process.env, SECRET }, stdio: "ignore" });
+  const ended = once(receiver, "exit");
+  try {
+    const unsigned = { method: "POST", headers: { "webhook-timestamp": "0" } };
+    const refusal = () => fetch(`http://127.0.0.1:${port}`, unsigned).catch(() => undefined);
+    expect(await waitFor("the receiver", refusal)).toMatchObject({ status: 401 });
+    await runAll([here(block("sh")).replaceAll("curl", "curl -s")], cluster.dir);
+    const { body } = await cluster.call("/state/invoice-18?until=done&wait=30");
+    expect(body).toMatchObject({ Status: "done", Data: { total: 30, paid: "30 EUR" } });
+  } finally {
+    receiver.kill();
+    await ended;
+  }
+});
