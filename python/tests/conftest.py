@@ -28,7 +28,7 @@ def no_variables():
 def cluster(tmp_path_factory):
     with (
         Cluster(tmp_path_factory.mktemp("cluster")) as cluster,
-        running("node", ROOT / "dist/test/integrations/clients/python-callers.js", *cluster.endpoints),
+        running("node", ROOT / "test/integrations/clients/python-callers.ts", *cluster.endpoints),
     ):
         yield cluster
 

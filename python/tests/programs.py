@@ -1,4 +1,4 @@
-"""Real processes for the tests. They run the build: `npm run build` comes first."""
+"""Real processes for the tests. Nodes run the build: `npm run build` comes first."""
 
 import json
 import os
@@ -89,7 +89,7 @@ class Cluster(ExitStack):
                 os.kill(pid, signal.SIGCONT)
 
     def _start(self, *flags):
-        command = "node", ROOT / "dist/scripts/cluster.js", "--data", self._directory, *flags
+        command = "node", ROOT / "scripts/cluster.ts", "--data", self._directory, *flags
         script = self.enter_context(running(*command, stdout=subprocess.PIPE))
         ready = next(line for line in script.stdout if line.startswith("READY "))
         self._nodes |= {node["id"]: node for node in json.loads(ready.removeprefix("READY "))["nodes"]}

@@ -32,7 +32,7 @@ LOOKALIKES = [
 def stored(node_with_store):
     """A client of the node with a store, which also has the TypeScript worker."""
     with (
-        running("node", ROOT / "dist/test/integrations/clients/python-callers.js", *node_with_store.endpoints),
+        running("node", ROOT / "test/integrations/clients/python-callers.ts", *node_with_store.endpoints),
         slct.Client(node_with_store.endpoints, namespace="test") as client,
     ):
         yield client

@@ -216,7 +216,7 @@ def test_a_marked_secret_is_nowhere(tmp_path, serve):
     flags = "--values-to", (tmp_path / "values").as_uri(), "--backup-to", (tmp_path / "backup").as_uri()
     for folder in "values", "backup":
         (tmp_path / folder).mkdir()
-    program = ROOT / "dist/test/integrations/clients/python-codec-peer.js"
+    program = ROOT / "test/integrations/clients/python-codec-peer.ts"
     with (
         Cluster(tmp_path / "node", *flags, nodes=1) as cluster,
         Recorder(cluster.endpoints[0]) as recorder,

@@ -47,7 +47,7 @@ async def echo(value):
 
 @pytest.fixture(scope="module", autouse=True)
 def peer(cluster):
-    with running("node", ROOT / "dist/test/integrations/clients/python-values-peer.js", cluster.endpoints[0]):
+    with running("node", ROOT / "test/integrations/clients/python-values-peer.ts", cluster.endpoints[0]):
         yield
 
 

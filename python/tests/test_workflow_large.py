@@ -198,7 +198,7 @@ def test_a_missing_value_pauses_the_run(node_with_store, serve, name):
 def test_a_report_outlasts_its_worker(node_with_store, serve, name, tmp_path, language):
     (endpoint,), log = node_with_store.endpoints, tmp_path / "log"
     command = {
-        "TypeScript": ["node", ROOT / "dist/test/integrations/clients/python-callers.js", endpoint],
+        "TypeScript": ["node", ROOT / "test/integrations/clients/python-callers.ts", endpoint],
         "Python": [sys.executable, ROOT / "python/tests/reports.py"],
     }[language]
     namespace = "test" if language == "TypeScript" else name

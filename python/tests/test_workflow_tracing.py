@@ -94,7 +94,7 @@ workflow order > end order
 
 def test_a_run_has_one_trace_across_both_languages(cluster, work, name):
     work(order, label, activities=[scan], interceptors=interceptors, guard="pause")
-    program = ROOT / "dist/test/integrations/clients/python-traced.js"
+    program = ROOT / "test/integrations/clients/python-traced.ts"
     with (
         running("node", program, name, *cluster.endpoints),
         slct.Client(cluster.endpoints, namespace=name, interceptors=interceptors) as client,
