@@ -25,3 +25,7 @@ test("a request does not change the route of a later one", () => {
   expect(find("DELETE", "/state/a#/lock").route.path).toBe("/state/:id");
   expect(find("DELETE", "/state/b/lock")).toMatchObject({ route: { path: "/state/:id/lock" }, params: { id: "b" } });
 });
+
+test("servers without a console build their routes once", () => {
+  expect(routeFinder(undefined)).toBe(routeFinder(undefined));
+});
