@@ -53,7 +53,7 @@ async function begin(signals: Record<string, number>) {
 
 async function lines(workflows: CheckOptions["workflows"], options: Partial<CheckOptions> = {}): Promise<string[]> {
   const { findings } = await check({ client: cluster.client, workflows, ...options });
-  return findings.map(({ verdict, message }) => `${verdict} ${message.replace(/check\.test\.ts:\d+/, "LINE")}`);
+  return findings.map(({ verdict, message }) => `${verdict} ${message.replace(/check\.slow\.test\.ts:\d+/, "LINE")}`);
 }
 const misfit = 'the journal has "step charge", the code asks for "step screen" (LINE)';
 

@@ -102,7 +102,7 @@ test.each<[string, () => unknown]>([
   const { Status, Problem } = await cluster.client.run(id).get();
   expect([Status, steps]).toEqual(["paused", ["before"]]);
   expect(Problem?.Message).toContain(cause);
-  expect(Problem?.Message).toMatch(/guard.test.ts:\d+/);
+  expect(Problem?.Message).toMatch(/guard.slow.test.ts:\d+/);
 });
 
 test("a library may set a timer for itself, and a logger may do anything", async () => {

@@ -27,7 +27,7 @@ function charge(): never {
 }
 
 const frameOf = (name: string): unknown =>
-  expect.stringMatching(`^${name} \\(test/sdk/worker/traces\\.test\\.ts:\\d+:\\d+\\)$`);
+  expect.stringMatching(`^${name} \\(test/sdk/worker/traces\\.slow\\.test\\.ts:\\d+:\\d+\\)$`);
 const once = { retry: { attempts: 1 } };
 const quiet = { warn: () => undefined };
 
@@ -62,7 +62,7 @@ describe("without a codec", () => {
     const error = await cluster.complete(failureOf(result()));
     expect(traceOf(error)).toEqual(declined);
     expect(error.stack).toMatch(/^Failure: Declined: no money\n {4}at charge \(test/);
-    expect(error.frames?.filter((frame) => !frame.includes("traces.test.ts"))).toEqual([]);
+    expect(error.frames?.filter((frame) => !frame.includes("traces.slow.test.ts"))).toEqual([]);
     expect(seen.length).toBeGreaterThan(1);
     for (const one of seen) expect(one).toEqual([traceOf(error), error.stack]);
     expect(error.name).toBe("Failure");
@@ -115,7 +115,7 @@ describe("without a codec", () => {
     await cluster.advance("1m");
     const { PausedReason, Problem } = await cluster.client.run(id).get();
     expect(PausedReason).toMatch(/ at charge \(.* caused by RangeError: too much at askBank \(/);
-    expect(Problem?.Message).toMatch(/^Its code threw Declined: no money \(traces\.test\.ts:\d+\)$/);
+    expect(Problem?.Message).toMatch(/^Its code threw Declined: no money \(traces\.slow\.test\.ts:\d+\)$/);
   });
 
   test("a caller of ingress gets no trace", async () => {

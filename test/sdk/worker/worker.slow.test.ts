@@ -40,7 +40,7 @@ describe("code that does not fit its journal", () => {
     );
     expect(state.Status).toBe("paused");
     expect(state.LastError ?? state.PausedReason).toMatch(
-      /operation 1: the journal has "step charge", the code now asks for "recv payment" \(worker\.test\.ts:\d+\)/,
+      /operation 1: the journal has "step charge", the code now asks for "recv payment" \(worker\.slow\.test\.ts:\d+\)/,
     );
     expect(warnings.length).toBe(1);
   });

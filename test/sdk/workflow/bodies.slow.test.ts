@@ -105,7 +105,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     const { said, ...end } = await play(code);
     expect(end).toEqual({ Status: "paused", did: [] });
     expect(said).toMatch(message);
-    expect(said).toMatch(/bodies.test.ts:\d+/);
+    expect(said).toMatch(/bodies.slow.test.ts:\d+/);
   });
 
   test("a compensation that leaves a timer behind pauses the run", async () => {

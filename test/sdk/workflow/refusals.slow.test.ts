@@ -29,7 +29,7 @@ describe("W30 W33 in a variable", () => {
     await cluster.untilQuiescent();
     const { PausedReason } = await cluster.client.getState(id);
     expect(PausedReason).toMatch(message);
-    expect(PausedReason).toMatch(/^bug: p\.vars\.order .*refusals\.test\.ts:\d+/);
+    expect(PausedReason).toMatch(/^bug: p\.vars\.order .*refusals\.slow\.test\.ts:\d+/);
     expect((await cluster.client.run(id).get()).Problem?.Message).toMatch(/^p\.vars\.order /);
     shown = 30;
     await cluster.client.resumeState(id);

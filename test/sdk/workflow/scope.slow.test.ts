@@ -128,7 +128,7 @@ test("a deadline holds over several selects; p.after begins again, which a worke
   await cluster.advance("1m");
   expect(await result()).toBe("tick tick limit limit tick tick tick tick");
   expect(warnings).toEqual([
-    expect.stringMatching(/^p\.after\("5s"\) is selected twice \(scope\.test\.ts:\d+\)\. .* p\.deadline$/),
+    expect.stringMatching(/^p\.after\("5s"\) is selected twice \(scope\.slow\.test\.ts:\d+\)\. .* p\.deadline$/),
   ]);
 });
 
@@ -141,6 +141,6 @@ test.each([
 ])("more than %s pause the run, even in a catch", async (_, run) => {
   const { id } = await start((p) => failureOf(run(p)), { warn: () => undefined });
   await cluster.untilQuiescent();
-  const Message = expect.stringMatching(/at most 102[34].*scope.test.ts:\d+/) as string;
+  const Message = expect.stringMatching(/at most 102[34].*scope.slow.test.ts:\d+/) as string;
   expect((await cluster.client.run(id).get()).Problem).toMatchObject({ Code: "too_large", Message });
 });

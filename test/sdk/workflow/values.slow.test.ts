@@ -75,7 +75,9 @@ describe("refused", () => {
       await failureOf((async () => await give(p, deep(60)))());
       await p.step("refund", () => void effects.push("refund"));
     }, quiet);
-    expect(await reasonOf(id)).toMatch(new RegExp(`${what} cannot be stored.*than 58 levels.*values.test.ts:\\d+`));
+    expect(await reasonOf(id)).toMatch(
+      new RegExp(`${what} cannot be stored.*than 58 levels.*values.slow.test.ts:\\d+`),
+    );
     expect(effects).toEqual([]);
   });
 });
@@ -114,7 +116,7 @@ describe("the result of a step that cannot be stored", () => {
       await p.step("refund", () => void effects.push("refund"));
     };
     const { id } = await start(run, { ...quiet, activities: [implement(charge, make)] });
-    expect(await reasonOf(id)).toMatch(/an instance of Response.*values\.test\.ts:\d+/);
+    expect(await reasonOf(id)).toMatch(/an instance of Response.*values\.slow\.test\.ts:\d+/);
     await cluster.client.resumeState(id);
     expect(await reasonOf(id)).toContain("an instance of Response");
     expect(effects).toEqual(["charge"]);
@@ -182,7 +184,7 @@ test.each<[string, (p: RunContext) => unknown, RegExp]>([
   const { Status, PausedReason } = await cluster.client.getState(id);
   expect(Status).toBe("paused");
   expect(PausedReason).toMatch(message);
-  expect(PausedReason).toMatch(/\(values\.test\.ts:\d+\)/);
+  expect(PausedReason).toMatch(/\(values\.slow\.test\.ts:\d+\)/);
 });
 
 test("W34 Infinity means no limit, for activities, steps and workers", async () => {
