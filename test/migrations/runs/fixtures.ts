@@ -18,7 +18,9 @@ export interface Moment {
 /** The moments of each story, by its name. */
 export type Fixture<M = Moment> = Record<string, readonly M[]>;
 
-const fileOf = (name: Release | "guarded") => new URL(`${name}.json.br`, import.meta.url);
+export type FixtureName = Release | "guarded" | "repairs" | "step-vars" | "unchecked-code";
+
+const fileOf = (name: FixtureName) => new URL(`${name}.json.br`, import.meta.url);
 
 export interface RecordedStory extends Story {
   /** The first and the last release that have recorded it. */
@@ -35,11 +37,11 @@ export interface RecordedStory extends Story {
   readonly isHandedOver?: true;
 }
 
-export function readFixture<M = Moment>(name: Release | "guarded"): Fixture<M> {
+export function readFixture<M = Moment>(name: FixtureName): Fixture<M> {
   return JSON.parse(brotliDecompressSync(readFileSync(fileOf(name))).toString(), revived) as Fixture<M>;
 }
 
-export function writeFixture(name: Release | "guarded", fixture: Fixture<object>): void {
+export function writeFixture(name: FixtureName, fixture: Fixture<object>): void {
   const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_QUALITY]: 9 };
   writeFileSync(fileOf(name), brotliCompressSync(JSON.stringify(fixture, replaced), { params }));
 }

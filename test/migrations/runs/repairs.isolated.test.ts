@@ -1,15 +1,12 @@
 /** A worker of 0.5.0 has paused or failed a run. Today's repairs continue it, and set work aside only by force. */
 import { beforeEach, expect, test } from "vitest";
-import type { RunContext } from "../../../sdk/sdk.ts";
+import { Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
 import { cluster, useTestCluster } from "../../sdk/cluster-fixture.ts";
-import { releases } from "../sdks.ts";
+import { logger, useLeftRuns, type Code } from "./left-runs.ts";
 
 useTestCluster();
+const leftRun = useLeftRuns("repairs", "10m");
 
-type Code = (p: RunContext) => PromiseLike<unknown>;
-
-const ignore = () => undefined;
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 let calls: { readonly name: string; readonly key: string }[] = [];
 let isBroken = true;
 beforeEach(() => {
@@ -23,33 +20,18 @@ function bug(): void {
   if (isBroken) throw new TypeError("a bug");
 }
 
-function oldWorker(code: Code) {
-  const { previous } = releases;
-  const clock = cluster.newWorkerClock();
-  const options = { endpoints: "http://memory", fetch: cluster.fetch, clock, namespace: "app", token: "slct_test" };
-  const workflows = [previous.workflow("order", { version: 1 }, code)];
-  return previous.worker({ client: previous.createClient(options), clock, logger, workflows });
-}
-
-function newWorker(code: Code) {
-  return cluster.worker({ workflows: [releases.today.workflow("order", { version: 1 }, code)], logger });
-}
-
 /** The worker of 0.5.0 has ten minutes, and today's worker then has the corrected code. */
 async function handedOver(code: Code) {
-  const old = oldWorker(code);
-  const run = await cluster.newClient({ onWarning: ignore }).start("order", null);
-  await cluster.advance("10m");
-  await old.stop();
+  const run = await leftRun(code, calls);
   isBroken = false;
-  const worker = newWorker(code);
+  cluster.worker({ workflows: [workflow("order", { version: 1 }, code)], logger });
   const outcome = async (repair?: Promise<unknown>) => {
     await repair;
     await cluster.advance("2h");
     const { Status, Problem } = await run.get();
     return [Problem?.Code ?? Status, calls.map(({ name }) => name).join(" ")];
   };
-  return { run, worker, outcome };
+  return { run, outcome };
 }
 
 const unlocking =
@@ -115,7 +97,7 @@ test.for<[string, (body: Code) => Code]>([
 const ship = (p: RunContext) =>
   p.step("ship", ({ idempotencyKey: key }) => {
     calls.push({ name: "ship", key });
-    if (isBroken) throw new releases.previous.Failure("no stock");
+    if (isBroken) throw new Failure("no stock");
   });
 
 test("a plain retry repeats a failed step with its key", async () => {
@@ -138,25 +120,11 @@ test("a failed compensation keeps its key when the catch of a bug is set aside",
       bug();
     } catch {
       await step(p, "mail");
-      throw new releases.previous.Failure("it has failed");
+      throw new Failure("it has failed");
     }
     await p.sleep("1m");
   });
   expect(await outcome(run.retry())).toEqual(["code_changed", "mail ship"]);
   expect(await outcome(run.resume({ force: true }))).toEqual(["failed", "mail ship ship"]);
   expect(calls[2]).toEqual(calls[1]);
-});
-
-test("a worker of 0.5.0 leaves a run with spent names alone", async () => {
-  const code = unlocking(charging);
-  const { run, worker, outcome } = await handedOver(code);
-  await outcome(run.resume());
-  await worker.stop();
-  await run.resume({ force: true });
-  const old = oldWorker(code);
-  await cluster.advance("1m");
-  await old.stop();
-  expect(calls).toHaveLength(2);
-  newWorker(code);
-  expect(await outcome()).toEqual(["completed", "read unlock charge unlock"]);
 });

@@ -1,34 +1,18 @@
 /** A step of 0.5.0 could change the variables. Its run continues with these changes, and with those of its later steps. */
 import { describe, expect, test } from "vitest";
-import type { RunContext } from "../../../sdk/sdk.ts";
+import { Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
 import { cluster, useTestCluster } from "../../sdk/cluster-fixture.ts";
-import { releases } from "../sdks.ts";
+import { logger, useLeftRuns, type Code } from "./left-runs.ts";
 
 useTestCluster();
+const leftRun = useLeftRuns("step-vars", "30m");
 
-type Code = (p: RunContext) => Promise<unknown>;
-
-const { Failure } = releases.previous;
 const paidOf = (p: RunContext) => p.vars.paid as unknown[];
-const ignore = () => undefined;
 
 /** A worker of 0.5.0 executes the run for half an hour, and today's worker continues. */
-async function handedOver(code: Code, later = code) {
-  const { previous, today } = releases;
-  const clock = cluster.newWorkerClock();
-  const client = previous.createClient({
-    endpoints: "http://memory",
-    fetch: cluster.fetch,
-    clock,
-    namespace: "app",
-    token: "slct_test",
-  });
-  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-  const old = previous.worker({ client, clock, logger, workflows: [previous.workflow("order", { version: 1 }, code)] });
-  const run = await cluster.client.start("order", null);
-  await cluster.advance("30m");
-  await old.stop();
-  cluster.worker({ workflows: [today.workflow("order", { version: 1 }, later)], logger, cached: 0 });
+async function handedOver(code: Code) {
+  const run = await leftRun(code);
+  cluster.worker({ workflows: [workflow("order", { version: 1 }, code)], logger, cached: 0 });
   await cluster.advance("5h");
   return run;
 }

@@ -1,27 +1,16 @@
 /** What a worker of 0.5.0 has recorded replays as it was. The checks of workflow code begin behind it. */
 import { expect, test } from "vitest";
-import { check, type RunContext } from "../../../sdk/sdk.ts";
+import { check, workflow, type RunContext } from "../../../sdk/sdk.ts";
 import { cluster, useTestCluster } from "../../sdk/cluster-fixture.ts";
-import { releases } from "../sdks.ts";
+import { logger, useLeftRuns, type Code } from "./left-runs.ts";
 
 useTestCluster();
+const leftRun = useLeftRuns("unchecked-code", "30m");
 
-type Code = (p: RunContext) => PromiseLike<unknown>;
-
-const ignore = () => undefined;
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-
-/** A worker of 0.5.0 executes the run for half an hour. @returns the function that lets today's worker continue */
-async function begun(code: Code) {
-  const { previous, today } = releases;
-  const clock = cluster.newWorkerClock();
-  const connection = { endpoints: "http://memory", fetch: cluster.fetch, clock, namespace: "app", token: "slct_test" };
-  const client = previous.createClient(connection);
-  const old = previous.worker({ client, clock, logger, workflows: [previous.workflow("order", { version: 1 }, code)] });
-  const run = await cluster.client.start("order", null, { id: "1" });
-  await cluster.advance("30m");
-  await old.stop();
-  const workflows = [today.workflow("order", { version: 1 }, code)];
+/** A worker of 0.5.0 executes the run for half an hour. Today's worker checks it, and continues. */
+async function begun(code: Code, effects?: unknown[]) {
+  const run = await leftRun(code, effects);
+  const workflows = [workflow("order", { version: 1 }, code)];
   const { findings } = await check({ client: cluster.client, workflows });
   cluster.worker({ workflows, logger, cached: 0 });
   await cluster.advance("5h");
@@ -51,6 +40,6 @@ test("a scope drops an unawaited step in recorded work, and waits for it in new 
     p.scope((p) => Promise.resolve(void p.step("mail", () => mails.push(to))));
   const { status } = await begun(async (p) => {
     for (const to of ["ada", "bob", "eve"]) await forget(p, to).then(() => p.sleep("1h"));
-  });
+  }, mails);
   expect([status, mails]).toEqual(["completed", ["bob", "eve"]]);
 });
