@@ -2,8 +2,9 @@
 import { createClient } from "../../sdk/client.ts";
 import * as schedules from "../../sdk/schedules.ts";
 import * as sdk from "../../sdk/sdk.ts";
+import { previousSdk } from "../../tools/previous-release.ts";
 
 const today = { ...sdk, ...schedules, createClient };
-const previous = (await import(new URL("previous/sdk.js", import.meta.url).href)) as typeof today;
+const previous = await previousSdk<typeof today>();
 
 export const releases = { previous, today };

@@ -3,13 +3,12 @@
  *
  * Exit code 1 if a rule was broken. See tools/ledger/README.md.
  */
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { endWithParent } from "../../src/cli/local/parent.ts";
 import { createClient } from "../../sdk/client.ts";
 import * as schedules from "../../sdk/schedules.ts";
 import * as sdk from "../../sdk/sdk.ts";
 import { projectDir } from "../../src/cli/local/project.ts";
+import { previousSdk } from "../previous-release.ts";
 import type { Sdk } from "./program/types.ts";
 import type { Case } from "./case.ts";
 import { drawCase, drawUpgradeCase } from "./draw/draw.ts";
@@ -50,11 +49,10 @@ const count = numberFlag("seeds", flags.seeds, [1, 1e8]);
 const seed = flags.seed === undefined ? undefined : numberFlag("seed", flags.seed, [0, 1e9]);
 const rule = flags.rule === undefined ? undefined : choiceFlag("rule", flags.rule, ruleNames);
 
-const previous = pathToFileURL(join(projectDir, "test/migrations/previous/sdk.js"));
 let interpreter: Interpreter | undefined;
 const releases = {
   today: { ...sdk, ...schedules, createClient },
-  previous: (await import(previous.href)) as Sdk,
+  previous: await previousSdk<Sdk>(),
   python: () => (interpreter ??= new Interpreter(process.env["PYTHON"] ?? "python3", projectDir)),
 };
 const mode = (["channels", "python", "upgrade"] as const).flatMap((name) => (flags[name] ? `--${name} ` : [])).join("");

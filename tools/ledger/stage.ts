@@ -105,10 +105,7 @@ export class Stage {
   /** Lists the runs of the program by their paths, and reads the output of those that have completed. */
   async look(): Promise<readonly Run[]> {
     const { Runs } = await this.client.listRuns({ limit: 1000 });
-    const runs = await this.#observer.record(this.client, withPaths(Runs));
-    // A worker of the previous release gives back a repaired run, so the operator replaces it.
-    if (runs.some(({ Problem }) => Problem?.Code === "given_back")) this.fleet.upgrade();
-    return runs;
+    return this.#observer.record(this.client, withPaths(Runs));
   }
 
   /** The operator comes back later, when the runs have got further. */

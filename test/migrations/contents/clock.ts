@@ -2,8 +2,6 @@
  * Gives the recorder and the tests a fixed date, so that leases, timers and retention times end alike on every day.
  * Child processes load this module through `NODE_OPTIONS`.
  */
-import { pathToFileURL } from "node:url";
-import { builtFile } from "../../../src/cli/local/project.ts";
 
 export const recordedAt = "2027-01-05T00:00:00Z";
 export const openedAt = "2027-01-06T00:00:00Z";
@@ -16,5 +14,5 @@ Date.now = () => realNow() + shiftMs;
 export function setClock(time: string): void {
   shiftMs = Date.parse(time) - realNow();
   process.env["CLOCK_SHIFT_MS"] = String(shiftMs);
-  process.env["NODE_OPTIONS"] = `--import=${pathToFileURL(builtFile("test/migrations/contents/clock.js")).href}`;
+  process.env["NODE_OPTIONS"] = `--import=${import.meta.url}`;
 }

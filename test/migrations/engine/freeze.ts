@@ -1,5 +1,5 @@
 /**
- * Rebuilds migrations/engine-4.js from the commit of release 0.5.0: `npx tsx test/migrations/engine/freeze.ts`.
+ * Rebuilds migrations/engine-4.js from the commit of release 0.5.0: `node test/migrations/engine/freeze.ts`.
  *
  * It reads the sources from git, so it needs the history. Another version of esbuild may print the same code differently.
  */

@@ -11,7 +11,7 @@ import { Failure, worker, workflow } from "../../../sdk/sdk.ts";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
 import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile, startNode } from "../../../src/cli/local/node-process.ts";
-import { builtFile } from "../../../src/cli/local/project.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
 import { ProcessCluster, waitFor } from "../../e2e/harness.ts";
 import { agreedHash } from "../../e2e/replicas.ts";
 import { needs } from "../../needs.ts";
@@ -152,7 +152,7 @@ describe.runIf(needs("tar")).for(releases)("three killed nodes of %s", (release)
     const [file, cluster] = [join(lost.dir, "rescued.slctarc"), newCluster()];
     await run(process.execPath, [mainFile, "backup", "--data-dir", join(lost.dir, longest), file]);
     const flags = ["--from", file, "--data", cluster.dir, "--nodes", "1", "--port", String(await freeRun(1))];
-    await run(process.execPath, [builtFile("scripts/restore.js"), ...flags]);
+    await run(process.execPath, [join(projectDir, "scripts/restore.ts"), ...flags]);
     const site = { release, cluster, steps };
     const client = await start(site, ["n1"]);
     await client.release("");

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.ts";
 import { freeRun } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
-import { builtFile } from "../../../src/cli/local/project.ts";
+import { projectDir } from "../../../src/cli/local/project.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { channelOf, closed, farAhead, held, limited, pathOf, states, stock } from "../contents/states.ts";
 import { needs } from "../../needs.ts";
@@ -34,7 +34,7 @@ async function restore(release: string, root: string): Promise<void> {
   const file = `${root}.backup`;
   writeFileSync(file, gunzipSync(readFileSync(fixtureOf(release, "backup.gz"))));
   const flags = ["--from", file, "--data", root, "--nodes", "1", "--port", String(await freeRun(1))];
-  await promisify(execFile)(process.execPath, [builtFile("scripts/restore.js"), ...flags]);
+  await promisify(execFile)(process.execPath, [join(projectDir, "scripts/restore.ts"), ...flags]);
   rmSync(file);
 }
 

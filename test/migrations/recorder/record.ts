@@ -2,7 +2,7 @@
  * Writes the fixtures of a release with its own node, worker and command. It takes a built checkout, and optionally
  * the fixtures to write:
  *
- *     node dist/test/migrations/recorder/record.js ../released [cluster] [node] [embedded]
+ *     node test/migrations/recorder/record.ts ../released [cluster] [node] [embedded]
  */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,6 @@
 /**
- * The upgrade from 0.5.0 and the way back, as docs/upgrades.md describes them, with real builds, tokens and TLS.
- * Runs of every kind are in flight during each step: those of shop.ts, support.ts and payments.ts. The workers and the
- * client of 0.5.0 continue in the new cluster version for a while.
+ * The upgrade from the previous release and the way back, as docs/upgrades.md describes them, with real builds, tokens and
+ * TLS. Runs of every kind are in flight during each step: those of shop.ts, support.ts and payments.ts.
  */
 import { expect, onTestFinished, test } from "vitest";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";
@@ -14,7 +13,7 @@ import { Site } from "./site.ts";
 import { replaceNode, startPrograms, untilClusterVersion } from "./upgrade.ts";
 
 const ids = ["n1", "n2", "n3"];
-const previousVersion = 4;
+const previousVersion = 5;
 
 test.runIf(needs("openssl", "python3.11"))(
   "nodes and workers are replaced, taken back and replaced again under load, and no finished step runs again",
@@ -48,10 +47,6 @@ test.runIf(needs("openssl", "python3.11"))(
     for (const effect of ["enter", "insert", "index", "translate", "refund", "reverse", "sign", "wire"])
       expect(effectsOf(site, effect).length, effect).toBeGreaterThan(12);
     await expectWholeBackup(site);
-
-    await site.cluster.kill("n1", "SIGTERM");
-    expect((await site.refusedNode("n1", "previous")).end, "there is no way back after the rise").toBe("exit code 70");
-    await site.startNode("n1", "today");
   },
 );
 

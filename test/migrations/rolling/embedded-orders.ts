@@ -1,7 +1,7 @@
 /**
  * A program with an embedded node, which starts and executes orders without a break until it gets SIGTERM:
  *
- *     node embedded-orders.js VERSION FOLDER
+ *     node embedded-orders.ts VERSION FOLDER
  *
  * It appends each acknowledged start to `started`, and each step to `effects`.
  */

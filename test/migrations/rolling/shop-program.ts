@@ -1,5 +1,5 @@
 /**
- * A worker or a customer of shop.ts, as a child process: `shop-program.js ROLE VERSION DIR ENDPOINT…`.
+ * A worker or a customer of shop.ts, as a child process: `shop-program.ts ROLE VERSION DIR ENDPOINT…`.
  *
  * It sends a message when it is ready, and a customer sends one after each command.
  */

@@ -11,7 +11,6 @@ import { expect, vi } from "vitest";
 import { hashOf } from "../../../api/access/tokens.ts";
 import { openCluster } from "../../../src/cli/local/cluster-file.ts";
 import { freeRun } from "../../../src/node/free-ports.ts";
-import { builtFile } from "../../../src/cli/local/project.ts";
 import { ProcessCluster } from "../../e2e/harness.ts";
 import { mainOf, pythonPathOf, type Version } from "./builds.ts";
 import type { Command } from "./customer.ts";
@@ -60,11 +59,6 @@ export class Site {
     return this.cluster.startBuild(id, mainOf(version), [...this.#flags, ...flags]);
   }
 
-  /** Runs a node that refuses to start, until it has ended. */
-  refusedNode(id: string, version: Version): ReturnType<ProcessCluster["refusedBuild"]> {
-    return this.cluster.refusedBuild(id, mainOf(version), this.#flags);
-  }
-
   /** Runs the command of a release. @throws Error unless its exit code is 0 */
   async slct(version: Version, ...args: readonly string[]): Promise<string> {
     const env = { ...this.#env, SLCT_ENDPOINTS: this.endpoints.join() };
@@ -75,7 +69,7 @@ export class Site {
   async start(role: "worker" | "customer", version: Version): Promise<Program> {
     const args = [role, version, this.cluster.dir, ...this.endpoints];
     const env = { ...this.#env, SLCT_TOKEN: "shop-token" };
-    const child = fork(builtFile("test/migrations/rolling/shop-program.js"), args, { env, execArgv: [], silent: true });
+    const child = fork(join(import.meta.dirname, "shop-program.ts"), args, { env, execArgv: [], silent: true });
     this.#children.push(child);
     child.stderr?.on("data", (text) => (this.output += `${role} of ${version}: ${String(text)}`));
     const ended = once(child, "close");

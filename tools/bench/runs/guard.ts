@@ -4,7 +4,7 @@
  */
 import { loadavg } from "node:os";
 import { join } from "node:path";
-import { projectDir } from "../../../src/cli/local/project.ts";
+import { previousDir } from "../../previous-release.ts";
 import type { Found, Values } from "../figures.ts";
 import { median } from "../load/statistics.ts";
 import { measure } from "../measure.ts";
@@ -17,14 +17,12 @@ const rounds = 3;
 const duration = { seconds: 2, warmupSeconds: 1 };
 const connections = 64;
 
-const previousBuild = join(projectDir, "test/migrations/previous");
-
 /** The lowest allowed ratio of the rates. Short rounds vary widely, so the guard only finds a large loss. */
 const ratioMin = 0.5;
 
 /** @throws Error when the ratio of a run is below the bound */
 export async function guard(cluster: SlctCluster, dir: string, options: BenchOptions, found: Found): Promise<void> {
-  const { runs, against: checkout = previousBuild } = options;
+  const { runs, against: checkout = previousDir() } = options;
   const load = loadavg()[0] ?? NaN;
   const other = await SlctCluster.open({ dir: join(dir, "against"), checkout });
   const all: Values[] = [];

@@ -79,14 +79,7 @@ export function drawUpgradeCase(seed: number, draw = drawCase): Case {
   const dice = new Dice(streamSeed(seed, "ledger upgrade"));
   const started = story.findIndex((action) => action.do === "start") + 1;
   const upgraded = story.toSpliced(started + dice.below(story.length - started + 1), 0, { do: "upgrade" });
-  return { seed, program: { ...forPreviousRelease(program), beginsOutdated: true }, story: upgraded };
-}
-
-/** Workers of the previous release have no receipts. They lose values at schemas and renamed channels, and let two branches send. */
-function forPreviousRelease(program: Program): Program {
-  const without = (field: string, value: unknown) =>
-    ["hasReceipt", "isStrict", "renamedTo"].includes(field) || value === "branches" ? undefined : value;
-  return JSON.parse(JSON.stringify(program, without)) as Program;
+  return { seed, program: { ...program, beginsOutdated: true }, story: upgraded };
 }
 
 /** The tally has its own dice, so the rest of a case does not depend on it. */

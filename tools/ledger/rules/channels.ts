@@ -209,9 +209,8 @@ function* wrongParty(facts: Facts): Iterable<string> {
   yield* wrongReceipts(facts);
 }
 
-/** A receive names the run whose offer has this value. Workers of the previous release neither give nor record that. */
+/** A receive names the run whose offer has this value. */
 function* wrongSenders(facts: Facts): Iterable<string> {
-  if (facts.program.beginsOutdated) return;
   for (const { op, value, party, path } of facts.all("met")) {
     const senders = facts.all("offered").flatMap((offer) => (offer.path === pathOfValue(value) ? offer.run : []));
     if (op === "recv" && !(senders.length > 0 ? senders : ["client"]).includes(party ?? ""))

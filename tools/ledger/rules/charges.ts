@@ -132,13 +132,6 @@ function* cancelIgnored(facts: Facts): Iterable<string> {
     if (timeout !== undefined && cancel.atMs >= CreatedAt + limitMs(timeout)) continue;
     const own = stepCalls(facts).filter(({ run, path }) => run === cancel.run.ID && runOf(path) === cancel.run.path);
     for (const call of own.filter(({ atMs, outlastsCancel }) => atMs > cancel.atMs && !outlastsCancel)) {
-      // A worker of the previous release gives the code the error of a lost step in place of the cancellation.
-      if (
-        between(facts.all("call"), cancel, call)
-          .concat(call)
-          .some(({ worker }) => worker?.release === "previous")
-      )
-        continue;
       const isRepaired = facts.verbsAt(call.path, cancel, call).some(({ verb }) => verb !== "cancel");
       if (!isRepaired) yield `${call.path} executes after the cancellation of ${call.run}`;
     }

@@ -106,9 +106,7 @@ function* resultHidden(facts: Facts): Iterable<string> {
     if (end === undefined || end.runs.some((run) => hasEnded(run) && owes(run))) continue;
     const failsLater = (run: Run) => hasEnded(run) && run.Status === "failed" && (run.EndedAt ?? 0) > response.atMs;
     const isRefundable = inRace.has(numberOf(call.path)) && !isInside("loop", call.path, runOf(call.path));
-    // A worker of the previous release drops the result of a loser.
-    const keepsResult = call.worker?.release === "today";
-    if (!isPython && !(keepsResult && isRefundable && end.runs.some(failsLater))) continue;
+    if (!isPython && !(isRefundable && end.runs.some(failsLater))) continue;
     // All other verbs may take the run from its worker, whose step then completes for nobody.
     if (facts.verbsAt(call.path, call, end).some(({ verb }) => verb !== "cancel" && verb !== "fork")) continue;
     if (between(facts.all("result"), response, end).some(({ receipt }) => receipt === call.receipt)) continue;

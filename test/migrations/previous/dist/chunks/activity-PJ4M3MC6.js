@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-Z52WB4BU.js";import"./chunk-6O2CEGZC.js";import"./chunk-A2VVVZJK.js";import"./chunk-BVUG2WWJ.js";import"./chunk-NPX6SLY4.js";import"./chunk-UKVPILIT.js";import"./chunk-JB7NILXR.js";export{a as activity,c as implement,d as queuesOf,b as storedLimits};

@@ -1,1 +1,0 @@
-var e={bodyBytesMax:4194304,bodyBytesSoft:1048576,idBytesMax:512,jsonDepthMax:64,jsonValuesMax:5e4,selectsMax:1024,casesMax:1024,headersMax:100,headerBytesMax:16384,receiveTimeoutMs:15e3,waitMaxMs:45e3,keepAliveMs:12e4};export{e as a};

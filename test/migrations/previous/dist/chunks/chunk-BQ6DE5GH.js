@@ -1,1 +1,0 @@
-import{a as o}from"./chunk-JB7NILXR.js";var n=o(()=>process.exit(0),"end");process.on("SIGTERM",e=>n(e));process.on("SIGINT",e=>n(e));var r=["SIGHUP","SIGUSR2"];function t(e){let s=n;return n=e,s}o(t,"onSignal");export{r as a,t as b};

@@ -1,1 +1,0 @@
-import{a as t}from"./chunk-JB7NILXR.js";var n={attemptsMax:6,firstPauseMsMax:100,pauseMsMax:1e4,retryingMsMax:4e4};function f({attempt:a,retryAfterMs:s},{firstPauseMsMax:M,pauseMsMax:e}){let r=M*2**(a-1)*(.5+Math.random()/2);return Math.min(Math.max(r,s),e)}t(f,"backoffMsOf");export{n as a,f as b};

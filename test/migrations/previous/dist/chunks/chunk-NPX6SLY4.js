@@ -1,1 +1,0 @@
-import{a as t}from"./chunk-JB7NILXR.js";var p=Symbol.for("slct.wrapped");function o(e,r){return Object.defineProperty(r,p,{value:e})}t(o,"wrapping");function n(e){return typeof e!="function"?[]:e[p]?.flatMap(n)??[e]}t(n,"unwrapped");export{o as a,n as b};

@@ -1,1 +1,0 @@
-import{a as e}from"./chunk-JB7NILXR.js";var r=class extends Error{static{e(this,"InvariantError")}name="InvariantError"};function t(n,a){if(!n)throw new r(a)}e(t,"invariant");function i(n){throw new r(`unreachable: ${JSON.stringify(n)}`)}e(i,"unreachable");export{r as a,t as b,i as c};

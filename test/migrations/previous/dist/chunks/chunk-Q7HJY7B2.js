@@ -1,1 +1,0 @@
-import{a as t}from"./chunk-JB7NILXR.js";var s=class extends Error{static{t(this,"StoreError")}name="StoreError";kind;retryAfterMs;constructor(r,a,e){super(a,e),this.kind=r,this.retryAfterMs=e?.retryAfterMs??(r==="unreachable"?0:void 0)}};export{s as a};

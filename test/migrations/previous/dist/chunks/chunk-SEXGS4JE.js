@@ -1,1 +1,0 @@
-import{a as e}from"./chunk-JB7NILXR.js";function n(t){return(t.kind==="put"?t.selects:t.add)??[]}e(n,"selectsOf");function u(t){return t.kind==="group"?t.commands.length:1}e(u,"countOf");export{n as a,u as b};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-H3RQTPU5.js";import"./chunk-Y4PRX6VY.js";import"./chunk-UX5B73FL.js";import"./chunk-NPX6SLY4.js";import"./chunk-UKVPILIT.js";import"./chunk-JB7NILXR.js";export{a as codeWarnings};

@@ -1,2 +1,0 @@
-#!/usr/bin/env node
-import{a as o,b as s}from"../chunks/chunk-BQ6DE5GH.js";import"../chunks/chunk-JB7NILXR.js";var[e="--"]=process.argv.slice(2),t=/^(-[^-]|--(endpoints|context|namespace|token-file|codec|output|help)(=|$))/,r=e.startsWith("--")&&!t.test(e);e==="serve"&&process.argv.splice(2,1);if(r||e==="serve"){for(let i of o)process.on(i,()=>{});await(await import("../chunks/program-VUET3PYO.js")).runProgram()}else s(()=>process.exit(130)),await(await import("../chunks/main-UTVTLBLS.js")).main(process.argv.slice(2));

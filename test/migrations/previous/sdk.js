@@ -1,1 +1,0 @@
-export * from "./dist/sdk/values/frames.js";
