@@ -42,7 +42,7 @@ import { BackupUpload } from "./values/backup-upload.ts";
 import { Sweeper } from "./values/sweeper.ts";
 import type { Restore } from "../select/restore.ts";
 import type { Owner } from "./values/names.ts";
-import { secretsOf } from "./values/owner.ts";
+import { secretOf } from "./values/owner.ts";
 
 /** What the program around a node gives to it, and the functions with which the node informs that program. */
 export interface NodeHooks {
@@ -236,7 +236,7 @@ function createSettings(
 }
 
 export function ownerOf({ clusterId }: Pick<NodeConfig, "clusterId">, store: Pick<Store, "get">): Owner {
-  return { clusterId, mark: seedOf(store), ...secretsOf(store) };
+  return { clusterId, mark: seedOf(store), secret: secretOf(store) };
 }
 
 function createHealth(

@@ -150,7 +150,7 @@ export interface NodeStatus extends HealthStatus {
   readonly version: string;
   /** Absent: the cluster has no backup, or this member cannot make it. */
   readonly backup?: BackupStatus;
-  /** Absent below cluster version 5. */
+  /** Absent if the node has no access to stores. */
   readonly settings?: SettingsStatus;
 }
 

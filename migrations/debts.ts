@@ -18,7 +18,8 @@ import { owes } from "../select/states/debt.ts";
 import type { Deadline } from "../select/timers/timer.ts";
 import type { State } from "../select/types.ts";
 import type { View } from "../select/view.ts";
-import { frozenVersion, versionIn } from "./version.ts";
+import { frozenVersion } from "./version.ts";
+import { versionIn } from "../select/version.ts";
 
 type Records = Pick<View, "get">;
 

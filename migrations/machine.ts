@@ -14,7 +14,8 @@ import { writeChanges, type Steps } from "../select/txn.ts";
 import type { Demand, StateId } from "../select/types.ts";
 import type { Changes, View } from "../select/view.ts";
 import { Machine as FrozenMachine, type FrozenEngine } from "./engine-4.js";
-import { frozenVersion, versionIn } from "./version.ts";
+import { frozenVersion } from "./version.ts";
+import { versionIn } from "../select/version.ts";
 
 export class VersionedMachine implements Engine {
   readonly #view: View;

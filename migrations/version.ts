@@ -1,29 +1,14 @@
 /**
- * Reads the cluster version of any records.
+ * The cluster versions that an old cluster passes when it rises.
  */
 import { oldestVersion } from "../protocol/frozen/versions.ts";
-import { keys } from "../select/keys.ts";
 import type { Meta } from "../select/types.ts";
-import type { View } from "../select/view.ts";
-
-/** Release 0.1.0 stores no version. Records without settings count as this version too, so that every release opens them. */
-export const firstVersion = 1;
+import { versionOf } from "../select/version.ts";
 
 /** The newest cluster version whose entries engine-4.js applies. */
 export const frozenVersion = 4;
 
-type Records = Pick<View, "get">;
-
-export function versionOf(meta: Pick<Meta, "settings"> | undefined): number {
-  return meta?.settings.version ?? firstVersion;
-}
-
-export function versionIn(records: Records): number {
-  return versionOf(records.get(keys.meta) as Meta | undefined);
-}
-
-/** Whether the records are those of an old cluster that must reach {@link oldestVersion}, and convert its gates, before it serves. */
-export function isRising(records: Records): boolean {
-  const meta = records.get(keys.meta) as Meta | undefined;
-  return meta !== undefined && (versionOf(meta) < oldestVersion || meta.settings.isConverting === true);
+/** The version that a rising cluster needs now. Only the frozen engine converts gates, so it stays in charge until then. */
+export function risingTo(meta: Meta): number {
+  return versionOf(meta) < frozenVersion || meta.settings.isConverting ? frozenVersion : oldestVersion;
 }

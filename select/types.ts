@@ -463,7 +463,7 @@ export interface Settings {
   readonly callbackLeaseMs: number;
   /** How long a failing callback is tried; `null`: `attemptsMax` times. */
   readonly callbackRetryMs?: number | null;
-  /** The cluster version (protocol/frozen/versions.ts). Read it with migrations/version.ts. */
+  /** The cluster version (protocol/frozen/versions.ts). Read it with version.ts. */
   readonly version?: number;
   /** Counts the changes. The engine refuses settings whose revision is not newer, so no change undoes another one. */
   readonly revision?: number;

@@ -1,7 +1,6 @@
 /**
  * `/hold` and `/release`. select/leases/holds.ts has the rules of a hold.
  */
-import { refuseHolds } from "../../migrations/newer-fields.ts";
 import { isScope, type HoldsOut } from "../../protocol/http/holds.ts";
 import { present } from "../../protocol/frozen/present.ts";
 import type { CommandOf } from "../../select/command.ts";
@@ -29,7 +28,6 @@ export async function endHold(exchange: Exchange): Promise<Reply> {
 
 async function change(exchange: Exchange, command: CommandOf<"beginHold" | "endHold">): Promise<Reply> {
   await freshen(exchange);
-  refuseHolds(exchange.api.node.clusterVersion);
   accepted(await submit(exchange, command));
   return holdsReply(exchange);
 }

@@ -2,7 +2,6 @@
  * Gives the rule of a limit the trait `Limit`, which the engine enforces. Clients write only the data of the rule
  * (protocol/limits.ts). Any client can write such data, so each reader here checks what it returns.
  */
-import { overruled, refuseGates } from "../../migrations/gates.ts";
 import { keyPart, rulePrefix } from "../../protocol/frozen/limits.ts";
 import { splitId } from "../../protocol/frozen/names.ts";
 import type { Command } from "../../select/command.ts";
@@ -14,16 +13,12 @@ const decoder = new TextDecoder();
 /** A rate that is lifted keeps a period, so that its places are still spent. */
 const liftedPeriodMs = 1000;
 
-/** @throws SlctError as {@link refuseGates} */
 export function withLimitOfRule<C extends Command>(command: C): C {
   if (command.kind !== "put" && command.kind !== "patch") return command;
-  refuseGates(command);
   const { id, data, limit } = command;
   if (limit !== undefined || !data || !splitId(id).id.startsWith(rulePrefix)) return command;
   const rule = fieldsOf(JSON.parse(decoder.decode(data)));
-  const { format, declared, defined } = rule;
-  if (format !== 1 || !declared) return command;
-  return (overruled(command, { defined, declared: boundIn(declared) }) as C) ?? { ...command, limit: limitOf(rule) };
+  return rule["format"] === 1 && rule["declared"] ? { ...command, limit: limitOf(rule) } : command;
 }
 
 function limitOf({ kind, declared, set, keys }: Fields): Limit {

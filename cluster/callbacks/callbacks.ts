@@ -11,7 +11,7 @@ import type { Engine } from "../../select/machine.ts";
 import type { Applied, StateDelivery } from "../../select/outcome.ts";
 import type { Command } from "../../select/command.ts";
 import type { Meta, Ref, State } from "../../select/types.ts";
-import { isRising } from "../../migrations/version.ts";
+import { isRising } from "../../select/version.ts";
 import type { NodeConfig } from "../config.ts";
 import { pause } from "../environment.ts";
 import type { ReplicaContext } from "../replica-context.ts";

@@ -7,12 +7,13 @@ import { oldestVersion } from "../../protocol/frozen/versions.ts";
 import { keys } from "../../select/keys.ts";
 import type { Command } from "../../select/command.ts";
 import type { Meta, Settings } from "../../select/types.ts";
-import { isRising, versionOf } from "../../migrations/version.ts";
+import { isRising, versionOf } from "../../select/version.ts";
 import { promoteLagMax } from "../../raft/membership.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.ts";
 import type { Given } from "../config.ts";
 import { systemEnvironment, type Environment } from "../environment.ts";
+import { risingTo } from "../../migrations/version.ts";
 import { conversionOf } from "../../migrations/engine-4.js";
 import type { Timers } from "../deadlines/timers.ts";
 import type { Committed } from "../node.ts";
@@ -153,7 +154,7 @@ export class LeaderDuties {
     return false;
   }
 
-  /** Completes the rise of an old cluster, by converting all gates. */
+  /** Converts all gates of an old cluster, which can then rise further. */
   async #convert(term: Term): Promise<void> {
     const { store, submit, logger } = this.#options;
     for await (const command of conversionOf(store)) {
@@ -169,7 +170,7 @@ export class LeaderDuties {
    */
   #agreedVersion(meta: Meta | undefined): number {
     const { newestVersion, raft, store } = this.#options;
-    if (isRising(store)) return oldestVersion;
+    if (meta && isRising(store)) return risingTo(meta);
     const { id: self, configuration } = raft.status();
     const others = configuration.members.filter(({ id }) => id !== self);
     const known = others.map(({ id }) => this.#options.versionOf(id));

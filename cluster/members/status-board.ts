@@ -1,7 +1,6 @@
 /**
  * The last status of each member, for `GET /cluster`. Members exchange theirs once a second.
  */
-import { withKnownAlarms } from "../../migrations/alarms.ts";
 import type { Member, NodeId, Address } from "../../raft/types.ts";
 import { systemTime, type Cancel, type Time } from "../environment.ts";
 import type { Instances } from "../disk/instances.ts";
@@ -26,7 +25,6 @@ export interface StatusOptions {
   readonly send: (to: NodeId, frame: Frame) => void;
   /** Whether the link to the member is up. With this, a node that dies is noticed at once. */
   readonly isUp: (id: NodeId) => boolean;
-  readonly versionOf: (id: NodeId) => number;
   /** Wall clock, unix ms. */
   readonly clock: () => number;
   readonly onError: (error: unknown) => void;
@@ -162,9 +160,8 @@ export class StatusBoard {
 
   #tell(others: readonly NodeId[]): void {
     if (others.length === 0) return;
-    const { send, versionOf } = this.#options;
-    const own = this.#own();
-    for (const to of others) send(to, { kind: "status", status: withKnownAlarms(own, versionOf(to)) });
+    const status = this.#own();
+    for (const to of others) this.#options.send(to, { kind: "status", status });
   }
 
   #exchange(): void {

@@ -8,7 +8,7 @@ import { seedOf } from "../members/cluster-mark.ts";
 import { beginsHeld, inspectArchive, type Inspected } from "../snapshots/restore.ts";
 import { decodeRecord } from "../store/record.ts";
 import { makerOf, ownerText, type Owner } from "../values/names.ts";
-import { secretsOf } from "../values/owner.ts";
+import { secretOf } from "../values/owner.ts";
 import { References, type Need } from "../values/references.ts";
 
 export interface Contents extends Inspected {
@@ -29,7 +29,7 @@ export async function readContents(file: string): Promise<Contents> {
     else references.add(name, stored);
   });
   const meta = records.get(keys.meta) as Meta | undefined;
-  const owner = { clusterId: archive.header.clusterId, mark: seedOf(records), ...secretsOf(records) };
+  const owner = { clusterId: archive.header.clusterId, mark: seedOf(records), secret: secretOf(records) };
   return {
     ...archive,
     owner,

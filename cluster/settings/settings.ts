@@ -2,7 +2,7 @@
  * The entry point of this folder: the settings in the records as this node uses them, its stores, and the alarm
  * `settings_differ`.
  */
-import { isRising } from "../../migrations/version.ts";
+import { isRising } from "../../select/version.ts";
 import { SlctError } from "../../protocol/errors.ts";
 import { keys } from "../../select/keys.ts";
 import type { Meta, Settings } from "../../select/types.ts";
@@ -31,7 +31,7 @@ export interface ClusterSettingsParts extends Pick<
 
 /** How often a node tries again to open a store or a key file, or to store its claims. */
 const retryMs = 1000;
-/** Below cluster version 5, a leader can undo a change, so a node does not insist. */
+/** A node does not insist if others undo its claims. */
 const claimsMax = 3;
 /** How often a change is tried while others come between. */
 const changeAttemptsMax = 3;

@@ -11,7 +11,7 @@
 import { isUtf8 } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { encode } from "../codec.ts";
-import { firstVersion } from "../../migrations/version.ts";
+import { firstVersion } from "../../select/version.ts";
 import { newestVersion } from "../../protocol/frozen/versions.ts";
 import type { Index, Term } from "../../raft/types.ts";
 import { FrameError, MsgpackReader } from "../peers/msgpack-reader.ts";

@@ -5,7 +5,7 @@
 import type { Logger } from "pino";
 import { keys } from "../../select/keys.ts";
 import type { Meta } from "../../select/types.ts";
-import { versionOf } from "../../migrations/version.ts";
+import { versionOf } from "../../select/version.ts";
 import { encodeConfiguration } from "../../raft/configuration.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { Configuration, Index, NodeId } from "../../raft/types.ts";

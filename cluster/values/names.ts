@@ -16,8 +16,6 @@ export interface Owner {
   readonly mark: string;
   /** Decrypts the values of this cluster and of its ancestors (encryption.ts). */
   readonly secret?: Uint8Array | undefined;
-  /** All members can read an encrypted value. */
-  readonly mayEncrypt?: boolean;
 }
 
 const randomBytesCount = 8;

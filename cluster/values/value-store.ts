@@ -56,8 +56,8 @@ export function putValue(
   value: Upload,
 ) {
   const put = (upload: Upload) => shared.putStream(name, upload, { signal });
-  const { secret, mayEncrypt } = owner;
-  return dir !== undefined && secret && mayEncrypt ? withEncrypted(value, { secret, dir }, put) : put(value);
+  const { secret } = owner;
+  return dir !== undefined && secret ? withEncrypted(value, { secret, dir }, put) : put(value);
 }
 
 async function* refusingForStore(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

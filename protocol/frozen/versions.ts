@@ -4,6 +4,6 @@
  */
 
 /** The oldest cluster version in which nodes serve requests. An older cluster rises to it first (migrations/). */
-export const oldestVersion = 4;
+export const oldestVersion = 5;
 /** The newest cluster version that this program knows. A cluster rises to it unless `--cluster-version-max` holds it back. */
 export const newestVersion = 5;

@@ -6,7 +6,7 @@ from ._errors import SlctError
 
 RELEASE = "0.6.0"
 # A cluster below this version could accept a write and drop a part of it.
-OLDEST_VERSION = 4
+OLDEST_VERSION = 5
 
 
 def is_too_old(headers: Mapping[str, str]) -> bool:
@@ -17,6 +17,6 @@ def is_too_old(headers: Mapping[str, str]) -> bool:
 def too_old_error(endpoint: str, headers: Mapping[str, str]) -> SlctError:
     version = headers.get("slct-cluster-version")
     found = f"has cluster version {version}" if version else "tells no cluster version"
-    proxy = "" if version else ". If they are new, let your proxy pass the header Slct-Cluster-Version"
-    advice = f"Upgrade all nodes first, as docs/upgrades.md describes{proxy}"
+    if_new = "remove --cluster-version-max" if version else "let your proxy pass the header Slct-Cluster-Version"
+    advice = f"Upgrade all nodes first, as docs/upgrades.md describes. If they are new, {if_new}"
     return SlctError("node_too_old", f"{endpoint} {found}, and this client needs {OLDEST_VERSION}. {advice}")

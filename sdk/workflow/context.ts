@@ -46,7 +46,7 @@ export interface SentWithReceipt extends Sent {
 export interface SendingWithReceipt extends Case<SentWithReceipt>, Awaitable<Pick<SentWithReceipt, "receiver">> {}
 /** The options of `p.send`. */
 export interface SendOptions extends CaseOptions {
-  /** The result gets `receiver`, a durable promise of the receiver's ID. It needs cluster version 5. */
+  /** The result gets `receiver`, a durable promise of the receiver's ID. */
   readonly receipt?: boolean;
 }
 /** A timer. It does nothing until it is awaited or selected. It uses the clock of the log and never fires early. */

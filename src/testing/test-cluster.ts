@@ -38,7 +38,7 @@ export interface TestClusterOptions {
   readonly alwaysReplay?: boolean;
   /** Clients and workers work in this namespace, with a token that may write only there. Default: no tokens. */
   readonly namespace?: string | undefined;
-  /** The cluster version (docs/upgrades.md). Default: that of a new cluster. */
+  /** The cluster version (docs/upgrades.md). The default, and the lowest that counts, is that of a new cluster. */
   readonly clusterVersion?: number | undefined;
   /** The cluster has a store for large values, in memory, as nodes with `--values-to` do. Default: false. */
   readonly largeValues?: boolean | undefined;

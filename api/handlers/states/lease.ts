@@ -2,7 +2,6 @@
  * Requests of workers: poll for states; take, extend, release and list leases; send a worker heartbeat; pause a state.
  */
 import { holdAt } from "../../../protocol/http/holds.ts";
-import { refuseHolds } from "../../../migrations/newer-fields.ts";
 import { SlctError } from "../../../protocol/errors.ts";
 import type { Command } from "../../../select/command.ts";
 import { senderOf } from "../../../protocol/http/worker-heartbeat.ts";
@@ -39,7 +38,6 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   const leaseMs = msOf(query, "lease");
   const worker = workerOf(exchange.req);
   const serves = servesOf(query);
-  if (api.node.holds.length > 0) refuseHolds(api.node.clusterVersion);
   await reachMinIndex(exchange);
   const committed = await api.node.submitAndWait(
     (ref) => ({

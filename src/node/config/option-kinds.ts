@@ -79,11 +79,12 @@ export function address(declared: Pick<Option<string>, "about">): Option<string 
   return { ...declared, read, default: "", unit: "host:port" };
 }
 
-export function integer(unit: string, declared: Numeric): Option<number> {
-  const { min, max, about } = declared;
+export function integer(unit: string, declared: Numeric & { readonly advice?: string }): Option<number> {
+  const { min, max, about, advice } = declared;
   const read = (written: string) => {
     const value = /^\d{1,15}$/.test(written) ? Number(written) : NaN;
-    if (!(value >= min && value <= max)) throw new Error(`a whole number in ${min}–${max}`);
+    if (!(value >= min && value <= max))
+      throw new Error(`a whole number in ${min}–${max}${advice ? ` (${advice})` : ""}`);
     return value;
   };
   return { read, default: String(declared.default), unit, about: `${about} (${min}–${max})` };

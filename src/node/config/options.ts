@@ -57,8 +57,9 @@ export const options = {
     default: newestVersion,
     min: oldestVersion,
     max: newestVersion,
+    advice: `without this option, an older cluster rises to version ${oldestVersion} and cannot go back: see docs/upgrades.md`,
     about:
-      "newest [cluster version](upgrades.md#the-cluster-version) that this node agrees to. A lower one on any node lets you go back to the previous release",
+      "newest [cluster version](upgrades.md#the-cluster-version) that this node agrees to. Set it to the current one before an upgrade, to keep the way back",
   }),
   peerListen: address({
     about: "address that this node listens on for the other nodes, if it is not its address in `--members`",

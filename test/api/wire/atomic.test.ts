@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { StateOut } from "../../../protocol/http/responses.ts";
 import { TokenFixture } from "../token-fixture.ts";
 
-const api = new TokenFixture({ version: 3 });
+const api = new TokenFixture();
 const waiting = { Selects: [{ ID: "wait" }] };
 
 test("a forced change nests the text of the old data, and spares a later state with the ID", async () => {

@@ -17,6 +17,8 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
+/** The leader plays a later release. */
+const nextVersion = newestVersion + 1;
 const forgetAfterMs = 4000;
 const promoteAfterMs = 1000;
 
@@ -47,7 +49,7 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
       promoteAfterMs,
       isPrepared: () => prepared.yes,
       hasRoom: (id) => !low.has(id),
-      newestVersion,
+      newestVersion: nextVersion,
       versionOf: (id) => versions[id] ?? oldestVersion,
       logger: { info: () => undefined },
     },
@@ -97,7 +99,7 @@ describe("the settings", () => {
   });
 
   it("delete no ended state while the cluster is held", async () => {
-    const { timers, mesh, engine, duties, pass, kinds } = open(settings, { n2: newestVersion, n3: newestVersion });
+    const { timers, mesh, engine, duties, pass, kinds } = open();
     mesh.elect("n1");
     duties.onTerm(1);
     await pass(500);
@@ -137,7 +139,7 @@ describe("the settings", () => {
 
 describe("the cluster version", () => {
   it("rises once all members know the next one, and never falls", async () => {
-    const versions: Record<string, number> = { n2: newestVersion, n3: 0 };
+    const versions: Record<string, number> = { n2: nextVersion, n3: 0 };
     const { mesh, engine, duties, pass, kinds } = open(settings, versions);
     const version = () => (engine.get("m") as Meta).settings.version;
     mesh.elect("n1");
@@ -147,12 +149,12 @@ describe("the cluster version", () => {
     versions.n3 = oldestVersion;
     await pass(500);
     expect([version(), kinds()]).toEqual([oldestVersion, []]);
-    versions.n3 = newestVersion + 1;
+    versions.n3 = nextVersion + 1;
     await pass(500);
-    expect([version(), kinds()]).toEqual([newestVersion, ["configure"]]);
+    expect([version(), kinds()]).toEqual([nextVersion, ["configure"]]);
     versions.n2 = 0;
     await pass(500);
-    expect([version(), kinds()]).toEqual([newestVersion, ["configure"]]);
+    expect([version(), kinds()]).toEqual([nextVersion, ["configure"]]);
   });
 });
 

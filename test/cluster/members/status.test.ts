@@ -57,7 +57,6 @@ function open() {
     ...{ own: () => said, clock: () => time.wallMs() },
     send: (to: string, frame: Frame) => frame.kind === "status" && sent.push({ to, status: frame.status }),
     isUp: (id) => !down.has(id),
-    versionOf: (id) => (id === "n2" ? 4 : 5),
     instances,
     otherData: new OtherData({
       members: () => members,
@@ -96,17 +95,6 @@ it("tells its health with it", async () => {
   await time.pass(3000);
   const alarm = { kind: "disk_low", sinceMs: startMs, about: "full" };
   expect(sent.at(-1)?.status).toMatchObject({ alarms: [alarm], stateHash: { index: 9, hash: "h9" } });
-});
-
-it("tells a member of cluster version 4 only the alarms that it knows", () => {
-  const { board, health, sent } = open();
-  health.alarms.raise("disk_low", "full");
-  health.alarms.raise("store_failing", "hangs");
-  board.tellAll();
-  expect(sent.map(({ status }) => status.alarms.map(({ kind }) => kind))).toEqual([
-    ["disk_low"],
-    ["disk_low", "store_failing"],
-  ]);
 });
 
 it("counts the bytes now and then, once at a time, and goes on telling meanwhile", async () => {

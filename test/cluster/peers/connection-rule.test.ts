@@ -100,21 +100,21 @@ describe("links", () => {
   });
 
   test("a node that is connected when the cluster version rises is outdated", () => {
-    let inForce = 4;
+    let inForce = 5;
     const rule = new ConnectionRule({
       ...{
         clusterId: "c",
         mark: () => own,
-        versions: () => ({ inForce, newest: 5 }),
+        versions: () => ({ inForce, newest: 6 }),
         self: "a",
         instances: new Instances(),
       },
     });
     rule.setMembers(["a", "b", "c"], []);
-    rule.connected(greetingOf("b", { version: 4 }));
-    rule.connected(greetingOf("c"));
-    expect([rule.unwanted, rule.versionOf("b"), rule.versionOf("d")]).toEqual([[], 4, 0]);
-    inForce = 5;
+    rule.connected(greetingOf("b", { version: 5 }));
+    rule.connected(greetingOf("c", { version: 6 }));
+    expect([rule.unwanted, rule.versionOf("b"), rule.versionOf("d")]).toEqual([[], 5, 0]);
+    inForce = 6;
     expect(rule.unwanted).toEqual(["b"]);
     rule.disconnected("b");
     expect([rule.unwanted, rule.versionOf("b")]).toEqual([[], 0]);
@@ -166,7 +166,7 @@ test.each<[string, ClusterMark, ClusterMark, boolean]>([
   const rule = new ConnectionRule({
     clusterId: "c",
     mark: () => mine,
-    versions: () => ({ inForce: 4, newest: 5 }),
+    versions: () => ({ inForce: 5, newest: 5 }),
     self: "a",
     instances: new Instances(),
   });

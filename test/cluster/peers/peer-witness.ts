@@ -59,7 +59,7 @@ export async function open(
     self: { id, peer: "127.0.0.1:0", api: "" },
     clusterId: "c",
     mark: () => ({ founders: "", seed: "" }),
-    versions: () => ({ inForce: 4, newest: 5 }),
+    versions: () => ({ inForce: 5, newest: 5 }),
     instance: instanceOf(id),
     epoch: 1,
     instances: new Instances(),

@@ -92,7 +92,6 @@ test("a dry run counts what shorter times delete, and changes nothing", async ()
 test("the backup moves to another store, and changes at two members do not undo each other", async () => {
   const site = await ValuesSite.begin({}, ["n1", "n2", "n3"]);
   const dir = join(site.cluster.root, "next");
-  await site.cluster.until(() => site.node.clusterVersion > 4);
   await Promise.all([
     site.cluster.node("n1").settings.change({ BackupTo: `file:${dir}` }, false),
     site.cluster.node("n2").settings.change({ AttemptsMax: 7 }, false),

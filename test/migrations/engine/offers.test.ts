@@ -1,10 +1,8 @@
 /** The offers that the frozen engine has stored follow today's rules after the rise, and keep their order. */
 import { expect, test } from "vitest";
 import { VersionedMachine } from "../../../migrations/machine.ts";
-import { refuseNewerFields } from "../../../migrations/newer-fields.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";
-import type { PutCommand } from "../../../select/command.ts";
 import { keys } from "../../../select/keys.ts";
 import type { State } from "../../../select/types.ts";
 import { MapView } from "../../../select/view.ts";
@@ -47,10 +45,4 @@ test("A run that was paused or cancelled before the rise gets no job, and keeps 
   apply("resume c/paused");
   apply("send van 2");
   expect(ids.map(jobOf)).toEqual(["2", undefined, "1", undefined]);
-});
-
-test("A receipt is refused until the cluster has risen.", () => {
-  const command = parseCommand("put o/1  send van 1 receipt o/1/r", names) as PutCommand;
-  expect(() => refuseNewerFields(command, frozenVersion)).toThrow("need cluster version 5");
-  expect(() => refuseNewerFields(command, newestVersion)).not.toThrow();
 });

@@ -11,6 +11,7 @@ import { typed, worker, workflow } from "../../../sdk/sdk.ts";
 import { freePorts } from "../../../src/node/free-ports.ts";
 import { mainFile } from "../../../src/cli/local/node-process.ts";
 import type { Endpoint } from "../../../src/embedded/endpoint-file.ts";
+import { newestVersion } from "../../../protocol/frozen/versions.ts";
 import { needs } from "../../needs.ts";
 import { waitFor } from "../../e2e/harness.ts";
 import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../contents/reports.ts";
@@ -92,7 +93,7 @@ describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embe
       SLCT_BACKUP_KEY_FILE: paths.keyFile,
       SLCT_VALUES_TO: paths.store,
     });
-    await waitFor("cluster version 4", async () => ((await client.cluster()).ClusterVersion ?? 0) >= 4);
+    await waitFor("the rise", async () => (await client.cluster()).ClusterVersion === newestVersion);
     await expectResult(client, "report/first", "ada");
     await expectResult(client, "report/ended", "ada");
     await expectOpenRunToContinue(client);

@@ -12,7 +12,7 @@ async function finish(story: Story, { nowMs, index, records, world }: Moment): P
   const node = cluster.node as MemoryNode;
   cluster.time.step(nowMs);
   await node.load({ index, records });
-  await node.rise(newestVersion);
+  node.rise(newestVersion);
   const stage = new Stage(cluster, story, {}, world);
   try {
     await stage.finish();

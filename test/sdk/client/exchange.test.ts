@@ -57,7 +57,7 @@ describe.each<[string, Partial<TransportOptions>]>([
     ["early hints", (res) => (res.writeEarlyHints({ link: "</a>; rel=preload" }), res.end("done")), "done"],
   ])("a response with %s is read", async (_, respond, expected) => {
     const { send } = await open(
-      (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "4"), req),
+      (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "5"), req),
       way,
     );
     const response = await send();

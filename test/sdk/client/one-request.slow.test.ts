@@ -2,7 +2,6 @@
  * A client without a codec sends each verb of a run as one request below `/run`, and may lose its response.
  */
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { oldestVersion } from "../../../protocol/frozen/versions.ts";
 import { encrypted, type Client } from "../../../sdk/client.ts";
 import { activity, Failure, object, typed, workflow } from "../../../sdk/sdk.ts";
 import { createTestCluster } from "../../../src/testing/testing.ts";
@@ -130,8 +129,8 @@ test("a request ID may be any text, and two different ones never count as one", 
   expect(await client.getChannel(`${id}/~in/go`)).toMatchObject({ Values: ids.length });
 });
 
-test("a cluster that is held at its previous version starts, signals and returns a result", async () => {
-  const held = createTestCluster({ clusterVersion: oldestVersion });
+test("a test cluster that asks for a version that is no longer served starts, signals and returns a result", async () => {
+  const held = createTestCluster({ clusterVersion: 4 });
   onTestFinished(() => held.close());
   held.worker({ workflows: [shop] });
   const run = await held.client.start(shop, "wait");

@@ -41,7 +41,7 @@ function problem(status: number, code: string, headers: Record<string, string> =
   return new Response(body, { status, headers: { "content-type": "application/problem+json", ...headers } });
 }
 
-describe.for([{}, { "slct-cluster-version": "3" }])("a node that is too old, with the headers %j", (version) => {
+describe.for([{}, { "slct-cluster-version": "4" }])("a node that is too old, with the headers %j", (version) => {
   const old = () => Response.json({}, { headers: { "slct-index": "7", ...version } });
   const tooOld = {
     code: "node_too_old",
@@ -63,18 +63,6 @@ describe.for([{}, { "slct-cluster-version": "3" }])("a node that is too old, wit
     for (const id of ["y", "z"]) await client.putState(id, {});
     expect(kindsOf(sent)).toEqual(["a/healthz", "a/healthz", "a/healthz", "a/state/y", "a/state/z"]);
   });
-});
-
-test("a node that does not know the newest version gets no write about a run, even beside one that does", async () => {
-  const at4 = (more = {}) =>
-    Response.json({}, { headers: { "slct-index": "7", "slct-cluster-version": "4", ...more } });
-  const upgraded = () => at4({ "slct-node-version": "5" });
-  const { client, sent } = clientOf({ a: (attempt) => (attempt <= 2 ? upgraded() : refused()), b: () => at4() });
-  await client.run("order/1").tell("paid", 1);
-  await expect(client.run("order/1").tell("paid", 2)).rejects.toMatchObject({ code: "node_too_old" });
-  await client.putState("x", {});
-  const atOld = sent.flatMap(({ host, path }) => (host === "b" ? path : []));
-  expect(atOld).toEqual(["/healthz", "/state/x"]);
 });
 
 test("the first writes share one check of the node, even behind a proxy that does not pass it", async () => {

@@ -14,7 +14,6 @@ export const commonRules = [
   "| `Slct-Min-Index: n` | Waits until the node has applied the log index `n`, for runs, states, channels and events. You get 504 if that takes too long. |",
   "| `Slct-Forms: 1` | On the routes for runs, streams and activities, values have the forms of docs/api/values.md. |",
   "| `Slct-Index`, `Slct-Cluster-Version`, in every response | The log index that the node had applied, and the cluster version. |",
-  "| `Slct-Node-Version` | The newest cluster version that the node knows, while the cluster has a lower one. |",
   "| `Slct-Restore`, in every response of a restored cluster | The last index of the backup, `-`, and a mark of this restore. If it changes, drop what you remember, including log indexes. |",
   "| `Slct-Warning`, in a response | `soft-limit` means that the body was larger than 1 MiB. `ignored Selects.Note` names an unknown field. |",
   "",

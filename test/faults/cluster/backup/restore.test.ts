@@ -5,7 +5,6 @@ import { expect, test } from "vitest";
 import { findBackup } from "../../../../cluster/backup/find.ts";
 import type { StateMark } from "../../../../cluster/links.ts";
 import { openObjectStore } from "../../../../cluster/object-store/open.ts";
-import { newestVersion, oldestVersion } from "../../../../protocol/frozen/versions.ts";
 import { randomOf } from "../../../raft/node.ts";
 import { addressOf } from "../../../cluster/local-member.ts";
 import { flipBit, Site } from "../../../cluster/backup/site.ts";
@@ -19,8 +18,8 @@ async function failureOf(restoring: Promise<unknown>): Promise<string> {
   );
 }
 
-test("20 random indexes have the live hashes, across leaders, a change of members and an upgrade", async () => {
-  const site = await Site.open(["n1", "n2", "n3"], { config: { clusterVersionMax: oldestVersion } });
+test("20 random indexes have the live hashes, across leaders, a change of members and restarts", async () => {
+  const site = await Site.open(["n1", "n2", "n3"]);
   const { cluster } = site;
   const random = randomOf(56);
   const marks: StateMark[] = [];
@@ -29,7 +28,6 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   };
   await work();
   for (const id of ["n1", "n2", "n3"]) await site.restart(id);
-  await cluster.until(() => cluster.node("n1").clusterVersion === newestVersion);
   await work();
   await site.start("n4", { join: true });
   await cluster.node("n1").change({ kind: "add", ...addressOf("n4") });
@@ -45,7 +43,6 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   const restored = [];
   for (const { index } of marks) restored.push(await site.restore({ index }));
   expect(restored.map(markOf)).toEqual(marks.map(markOf));
-  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([oldestVersion, newestVersion]);
 });
 
 test("a restore stops at a time, and says when the backup does not have it", async () => {
