@@ -10,7 +10,7 @@
  */
 import { labelsMax, markLabel } from "../protocol/labels.ts";
 import { isDoneData } from "../runs/format/format.ts";
-import { compensatingText, owedBy } from "../runs/format/repairs/owed.ts";
+import { compensatingText } from "../runs/format/repairs/owed.ts";
 import type { Command } from "../select/command.ts";
 import { keys } from "../select/keys.ts";
 import { dataOf } from "../select/states/data.ts";
@@ -18,6 +18,7 @@ import { owes } from "../select/states/debt.ts";
 import type { Deadline } from "../select/timers/timer.ts";
 import type { State } from "../select/types.ts";
 import type { View } from "../select/view.ts";
+import { owedBy } from "./runs/compensations.ts";
 import { frozenVersion } from "./version.ts";
 import { versionIn } from "../select/version.ts";
 

@@ -9,10 +9,9 @@ import type { FindingOut, GroupOut, WaitOut } from "../../protocol/http/inspecti
 import { gaveUp } from "../../runs/format/pauses.ts";
 import { isOfLimit } from "../../protocol/frozen/limits.ts";
 import { waitersOf } from "./channel.ts";
-import { mayHaveFailedCompensation } from "../../migrations/compensations.ts";
 import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.ts";
 import { usualPartners } from "./partners.ts";
-import { findingOf, isOutcome, membersMax, problemIn } from "./problems.ts";
+import { findingOf, isOutcome, mayHaveFailedCompensation, membersMax, problemIn } from "./problems.ts";
 import type { Reader } from "./reader.ts";
 import { errorOf, sinceOf } from "./state.ts";
 import { groupOf } from "./traffic.ts";

@@ -8,10 +8,10 @@ import type { Json, StateOut } from "../../protocol/http/responses.ts";
 import { holdAt } from "../../protocol/http/holds.ts";
 import type { FindingOut } from "../../protocol/http/inspection.ts";
 import { markLabel } from "../../protocol/labels.ts";
-import { mayHaveFailedCompensation } from "../../migrations/compensations.ts";
+import { owedBy } from "../../runs/stored.ts";
 import { owedLabel, resultChannel, splitId } from "../../protocol/frozen/names.ts";
 import { findingAttempt } from "../../runs/format/attempts.ts";
-import { owedBy } from "../../runs/format/repairs/owed.ts";
+import { compensatingText } from "../../runs/format/repairs/owed.ts";
 import { isDecided } from "../../runs/views/outcome.ts";
 import { owedOf, problemOf, stallOf } from "../../runs/views/problem.ts";
 import { readRetrySelect, type WrittenError } from "../../runs/format/run.ts";
@@ -20,7 +20,7 @@ import { isEnd, viewOf } from "../../runs/views/summary.ts";
 import { dataOf } from "../../select/states/data.ts";
 import { isEnded } from "../../select/states/draft.ts";
 import type { Steps } from "../../select/txn.ts";
-import type { State } from "../../select/types.ts";
+import type { State, Status } from "../../select/types.ts";
 import { holdsOut } from "./holds.ts";
 import type { Reader } from "./reader.ts";
 import { sinceOf } from "./state.ts";
@@ -131,4 +131,9 @@ export function* lacksOf(reader: Reader, states: Iterable<State>, workers: reado
     findings.set(key, { ...found, ...both });
   }
   return [...findings.values()];
+}
+
+/** A run may lack the label for its failed compensation, but its error always has this phrase. */
+export function mayHaveFailedCompensation(status: Status, error: string | undefined): boolean {
+  return status === "failed" && error?.includes(compensatingText) === true;
 }

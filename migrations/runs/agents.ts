@@ -1,7 +1,7 @@
 /**
  * Reads the steps of agents that release 0.3.0 has stored. They have no notes, so only their names tell what they are.
  *
- * Only runs/format/format.ts calls this file. It describes stored data, and does not change when sdk/ai/ does.
+ * This file describes stored data, and does not change when sdk/ai/ does.
  */
 import { present } from "../../protocol/frozen/present.ts";
 import type { Json } from "../../protocol/http/responses.ts";

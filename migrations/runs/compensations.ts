@@ -3,10 +3,21 @@
  * failed compensation, so only the error message of the run tells that one has failed.
  */
 import { errorOf, readAs } from "../../runs/format/format.ts";
-import { marks, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.ts";
+import { marks, runOf, type DoneData, type JournalEntry, type Owed } from "../../runs/format/run.ts";
+import type { RunningData, WrittenError } from "../../runs/format/run.ts";
 
 /** These workers put this text before the error of each failed compensation. */
 const separator = "; undoing it: ";
+
+/**
+ * The first failed compensation of an ended run. If its worker wrote no marks, this finds a failure only in a journal
+ * that is part of `Data`.
+ */
+export function owedBy(done: DoneData): Owed | undefined {
+  if (!mayOweUnmarked(done)) return done.owed || undefined;
+  const [entry] = unmarkedFailures(runOf(done)?.journal ?? [], done) ?? [];
+  return entry && { error: errorOf(entry) as WrittenError, op: entry.op, is: entry.is };
+}
 
 /** Whether the run's message says that a compensation has failed, and its worker has stored nothing else about that. */
 export function mayOweUnmarked(done: DoneData): boolean {

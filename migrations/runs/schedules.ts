@@ -1,7 +1,12 @@
 /**
- * What the scheduler of 0.2.0 has stored. It keeps only its last two runs, and queues a run behind a single other one.
+ * Continues old schedules. The scheduler of 0.2.0 keeps only its last two runs, and queues a run behind a single other one.
+ * Up to 0.5.0, a plan lacks `hasValue`.
+ *
+ * This is workflow code that stored journals replay, so it cannot be a conversion in migrations/.
  */
 import type { RunContext } from "../../sdk/workflow/context.ts";
+import { mapped, unescaped } from "../../protocol/forms.ts";
+import { isEscaped } from "../../protocol/large-values.ts";
 import type { Json } from "../../protocol/http/responses.ts";
 import { queuedName } from "../../runs/format/internal.ts";
 import { define } from "../../sdk/workflow/definition.ts";
@@ -37,4 +42,14 @@ export function oldRunsOf({ before, last }: OldRuns, workflow: string | undefine
   const runOf = (id: string): Run =>
     id.startsWith(`${queuedName}/`) ? { id: workflow + id.slice(queuedName.length), holder: id } : { id };
   return [before, last].flatMap((id) => (id === undefined ? [] : runOf(id)));
+}
+
+/** The workflow of an old plan of a schedule. That plan has the output of its schema. */
+export function ofOldPlan<Target extends object>(target: Target): Target {
+  return { ...target, givesOutput: true };
+}
+
+/** An old plan has its input in the stored form, which its message has escaped once more. */
+export function inputOfOldPlan(input: Json): Json {
+  return mapped(input, (part) => (isEscaped(part) ? unescaped(part) : undefined));
 }

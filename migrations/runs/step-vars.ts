@@ -1,7 +1,7 @@
 /**
  * Up to 0.5.0, a step could change `p.vars`, and its entry has that change. Such a run has the quirk `stepsChangeVars`.
  *
- * Its journal may be stored apart from its data, so these functions read the old fields where an entry is used.
+ * Its journal may be stored apart from its data, so this file reads the old fields where an entry is used.
  */
 import type { JournalEntry, LoopFrame, RunningData, VarChange } from "../../runs/format/run.ts";
 
@@ -9,19 +9,6 @@ interface OldEntry {
   /** The entry that has stored changes of the variables while this step ran. */
   readonly varsIn?: string;
   readonly vars?: readonly VarChange[];
-}
-
-interface RecordedStep {
-  readonly changedVars: readonly VarChange[] | undefined;
-  readonly source: number | string | undefined;
-}
-
-/** The changes of a step, without those that a deployment has moved into the code of the workflow. */
-export function recordedChanges({ varsOfCode = {} }: RunningData, step: RecordedStep): readonly VarChange[] {
-  const { changedVars = [], source = "" } = step;
-  const isMoved = (name: string) =>
-    Object.hasOwn(varsOfCode, name) && [`${source}`, `${source} edited`].some((one) => varsOfCode[name]?.includes(one));
-  return changedVars.filter(({ path: [name = ""] }) => !isMoved(name));
 }
 
 /** A variable that a loop or a step may have shared with parallel code. These releases have not noted that. */

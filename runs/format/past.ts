@@ -3,7 +3,8 @@
  * so they must stay small.
  */
 import { present } from "../../protocol/frozen/present.ts";
-import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.ts";
+import { errorOf, readEntry } from "./format.ts";
+import { readStepNotes, writeStepNotes } from "../stored.ts";
 import { isFolded } from "./maps.ts";
 import { stepNameIn } from "./operation.ts";
 import type { Past, PastEntry, RunNotes } from "./run.ts";

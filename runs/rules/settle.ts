@@ -6,7 +6,8 @@
  */
 import { begunSteps } from "./amend.ts";
 import { unpackRetries } from "../format/failed-steps.ts";
-import { closedChannelOf, errorOf, writeStepNotes } from "../format/format.ts";
+import { closedChannelOf, errorOf } from "../format/format.ts";
+import { writeStepNotes } from "../stored.ts";
 import { resultOwner } from "../../protocol/frozen/names.ts";
 import { labelOf, nameIn, stepNameIn } from "../format/operation.ts";
 import { awaitedIn, unfinishedIn } from "./rewind/children.ts";

@@ -17,7 +17,8 @@ import {
 } from "../format/attempts.ts";
 import { durationText, parseDuration } from "../../protocol/duration.ts";
 import { endOf, endStatusOf } from "../format/end.ts";
-import { factsOf, withFacts, readAs, readData, writeStepNotes, writeRun } from "../format/format.ts";
+import { factsOf, withFacts, readAs, writeRun } from "../format/format.ts";
+import { readData, writeStepNotes } from "../stored.ts";
 import { labelOf } from "../format/operation.ts";
 import { exhaustedReason } from "../format/pauses.ts";
 import type { SelectBody } from "../../protocol/http/requests.ts";
@@ -87,9 +88,8 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
   const start =
     journal.find(({ op }) => op === startSelect) ??
     (at && { op: startSelect, is: startSelect, at, case: 0, ...notesOf(input, { t: nowMs }) });
-  const whole = isApart ? withFacts(stored, { isApart: false }) : stored;
   const data: RunningData = {
-    ...without(readData(whole), "gaps", "begun", "quirks"),
+    ...without(withFacts(readData(stored), { isApart: false }), "gaps", "begun", "quirks"),
     ...(input.keep === "result" && { keep: input.keep }),
     journal: start ? [start] : [],
   };

@@ -1,6 +1,6 @@
 /** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
 import { holdText, releaseCommand, type HoldOut } from "../../protocol/http/holds.ts";
-import { reasonsWithoutCode } from "../../migrations/runs/leftovers.ts";
+import { reasonsWithoutCode, owedBy } from "../stored.ts";
 import { durationText } from "../../protocol/duration.ts";
 import { present } from "../../protocol/frozen/present.ts";
 import type { Json, StateOut } from "../../protocol/http/responses.ts";
@@ -8,7 +8,6 @@ import { attemptsMade } from "../format/attempts.ts";
 import { factsOf } from "../format/format.ts";
 import { markLabel } from "../../protocol/labels.ts";
 import { typeOf } from "../../protocol/names.ts";
-import { owedBy } from "../format/repairs/owed.ts";
 import { retrySelect, returnedIn, silenceMsMax, taskOf } from "../format/run.ts";
 import type { DoneData, LeaseDetails, StoredData } from "../format/run.ts";
 import { shortened } from "../format/values/shorten.ts";
@@ -99,7 +98,14 @@ function returnOf({ state: { Status, LastDetails, Callback }, run, workers }: Sy
   // the receivers of callbacks.
   if (returned.code === "no_version" && run && workers && !Callback) return undefined;
   const { code: Code, message, since: Since, op: Op } = returned;
-  return { Code, Message: `A worker has released the run: ${message}`, Since, ...(Op !== undefined && { Op }) };
+  // A worker says this of a layout that it does not know.
+  const advice = message.endsWith("is not that of a run") ? ". That worker is too old, so upgrade its SDK." : "";
+  return {
+    Code,
+    Message: `A worker has released the run: ${message}${advice}`,
+    Since,
+    ...(Op !== undefined && { Op }),
+  };
 }
 
 /** The beginnings of the reasons for a pause. */

@@ -8,7 +8,8 @@ import { caseOps } from "../../protocol/http/case-ops.ts";
 import { present } from "../../protocol/frozen/present.ts";
 import type { Json } from "../../protocol/http/responses.ts";
 import { notTakenText } from "../format/ask.ts";
-import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.ts";
+import { errorOf, isOperation, type WaitEntry, readEntry, readAs } from "../format/format.ts";
+import { readStepNotes, owedBy } from "../stored.ts";
 import { itemsOut } from "../format/maps.ts";
 import { replyKeyIn } from "../format/ask.ts";
 import { resultOwner, cancelSelect } from "../../protocol/frozen/names.ts";
@@ -22,7 +23,6 @@ import {
   typeOf,
 } from "../../protocol/names.ts";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.ts";
-import { owedBy } from "../format/repairs/owed.ts";
 import { storedSignalOf, marks, readRetakeSelect } from "../format/run.ts";
 import { withTry } from "../format/attempts.ts";
 import { shortError } from "../format/values/shorten.ts";

@@ -4,7 +4,8 @@
 import type { HoldOut } from "../../protocol/http/holds.ts";
 import { present } from "../../protocol/frozen/present.ts";
 import type { StateOut } from "../../protocol/http/responses.ts";
-import { isRunData, factsOf, inStoredForm } from "../format/format.ts";
+import { isRunData, factsOf } from "../format/format.ts";
+import { inStoredForm } from "../stored.ts";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.ts";
 import { isWorkflowName, typeOf } from "../../protocol/names.ts";
 import { owedOf, problemOf } from "./problem.ts";

@@ -4,7 +4,7 @@
  * A schema comes from any library that implements Standard Schema version 1 (https://standardschema.dev), such as zod,
  * valibot or arktype. The SDK depends on none of them.
  */
-import { withDateStrings } from "../../migrations/runs/values.ts";
+import { withDateStrings } from "./stored/quirks.ts";
 import type { Json } from "../../protocol/http/responses.ts";
 import { SlctError } from "./errors.ts";
 import { copyOf, restore } from "./stored/json.ts";

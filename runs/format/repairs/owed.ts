@@ -5,11 +5,10 @@
  * Each failed compensation leaves a mark in the journal. The retry removes the failure and flags the mark, and a worker
  * then replays up to that mark and continues the compensation.
  */
-import { mayOweUnmarked, unmarkedFailures } from "../../../migrations/runs/compensations.ts";
-import { errorOf, readAs, closedChannelOf, sharedLength } from "../format.ts";
+import { errorOf, readAs, sharedLength } from "../format.ts";
 import { parseLabel } from "../operation.ts";
 import type { Rollback } from "./rollback.ts";
-import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "../run.ts";
+import { marks, type JournalEntry, type LoopFrame, type Owed } from "../run.ts";
 import type { RunningData, WrittenError } from "../run.ts";
 
 /** The entry for a compensation that has failed. */
@@ -36,39 +35,6 @@ export function isOwedMark(entry: JournalEntry): entry is OwedMark {
 
 export function owedAt({ did: error }: OwedMark): Owed {
   return { error };
-}
-
-/**
- * The first failed compensation of an ended run. If its worker wrote no marks, this finds a failure only in a journal
- * that is part of `Data`.
- */
-export function owedBy(done: DoneData): Owed | undefined {
-  if (!mayOweUnmarked(done)) return done.owed || undefined;
-  const [entry] = unmarkedFailures(runOf(done)?.journal ?? [], done) ?? [];
-  return entry && { error: errorOf(entry) as WrittenError, op: entry.op, is: entry.is };
-}
-
-/**
- * The run that a retry continues, if the end has kept it. The field `ran` has a run that may only finish its
- * compensations.
- */
-export function retriedRun(done: DoneData): DoneData["run"] {
-  const mayOwe = done.owed ? !done.owed.isFinal : mayOweUnmarked(done);
-  return mayOwe ? runOf(done) : done.run;
-}
-
-/**
- * Plans the retry of a failed compensation. The journal stays as it is until a worker applies {@link reopened}.
- * @param data the run with its whole journal
- * @returns undefined if the run has no failed compensation
- */
-export function planCompensation(data: RunningData, done: DoneData): Rollback | undefined {
-  const { journal, loops = {} } = data;
-  const unmarked = mayOweUnmarked(done) ? unmarkedFailures(journal, done) : undefined;
-  if (!done.owed && !unmarked) return undefined;
-  const removed = unmarked ?? reopened(data).removed;
-  const awaited = removed.flatMap((entry) => closedChannelOf(entry) ?? []);
-  return { journal, loops, at: journal.length, removed, awaited, calls: [], unkept: [] };
 }
 
 /**

@@ -5,9 +5,8 @@
  * offset of the first one. Most writes of a batch leave `Data` as it is, so the channels have the true length of a
  * stream.
  */
-import { withDateForms } from "../../../migrations/runs/values.ts";
 import type { Json } from "../../../protocol/http/responses.ts";
-import { isEnvelope, type Batch, type Envelope, type Publisher } from "../run.ts";
+import { isEnvelope, type Batch, type Envelope } from "../run.ts";
 
 /** A value of a stream. */
 export interface StreamValueOut {
@@ -59,21 +58,6 @@ export function offsetAfterGap(length: number): number {
 
 export function isBatch(value: unknown): value is Batch | Envelope {
   return isEnvelope(value) || (Array.isArray(value) && value.length > 0 && value.every((item) => Array.isArray(item)));
-}
-
-/**
- * The values of a batch, as a response has them.
- *
- * @param first the offset of the batch's first value
- */
-export function valuesIn(batch: Batch, first: number, Run: string): StreamValueOut[] {
-  let step: Publisher = { op: "", name: "" };
-  return batch.map(([stored, Attempt, dates, by], at) => {
-    step = by ?? step;
-    const Value = withDateForms(stored, dates);
-    const more = by?.voids && { Voids: by.voids };
-    return { Offset: first + at, Value, Step: step.op, StepName: step.name, Attempt, Run, ...more };
-  });
 }
 
 /**

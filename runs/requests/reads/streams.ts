@@ -3,7 +3,8 @@
  */
 import { streamChannel } from "../../../protocol/names.ts";
 import { batchMax, isEnvelope, type Batch, type Envelope } from "../../format/run.ts";
-import { isBatch, offsetAfterGap, valuesIn } from "../../format/values/streams.ts";
+import { isBatch, offsetAfterGap } from "../../format/values/streams.ts";
+import { valuesIn } from "../../stored.ts";
 import type { StreamBatchOut, StreamOut, StreamValueOut } from "../../format/values/streams.ts";
 
 export interface Stream {

@@ -6,7 +6,8 @@
  * A retry or a fork keeps or drops a stretch as a whole.
  */
 import type { StateOut } from "../../../protocol/http/responses.ts";
-import { errorOf, factsOf, readRun, readAs, isOperation, kindMembers } from "../../format/format.ts";
+import { errorOf, factsOf, readAs, isOperation, kindMembers } from "../../format/format.ts";
+import { readRun } from "../../stored.ts";
 import { labelOf } from "../../format/operation.ts";
 import { marks, type JournalEntry, type RunningData, type StoredData } from "../../format/run.ts";
 import { shortError } from "../../format/values/shorten.ts";

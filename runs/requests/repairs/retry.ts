@@ -3,7 +3,7 @@
  * that the user names.
  */
 import { fingerprint } from "../../../protocol/frozen/fingerprint.ts";
-import { owedBy, retriedRun } from "../../format/repairs/owed.ts";
+import { owedBy, retriedRun } from "../../stored.ts";
 import type { Rewind, RewindRequest } from "../../rules/rewind/rewind.ts";
 import type { DoneData } from "../../format/run.ts";
 import type { RetryOut } from "../../../protocol/http/runs.ts";

@@ -2,7 +2,8 @@
  * Gives a step or a called activity its outcome by hand, in one entry. runs/rules/settle.ts decides which one, and what is stored.
  */
 import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../../rules/amend.ts";
-import { errorOf, readData } from "../../format/format.ts";
+import { errorOf } from "../../format/format.ts";
+import { readData } from "../../stored.ts";
 import { cancelChannel, resultChannel, resultOwner } from "../../../protocol/frozen/names.ts";
 import { stepNameIn } from "../../format/operation.ts";
 import type { CloseItem } from "../../../protocol/http/requests.ts";

@@ -1,7 +1,7 @@
 /**
  * Collects the values that a rewind returns to a run, and those that it drops. runs/rules/rewind/values.ts decides which.
  */
-import { estimatedValues } from "../../../migrations/runs/loops.ts";
+import { estimatedValues } from "../../format/unknown-loops.ts";
 import type { Received } from "../../format/run.ts";
 import { caseOps } from "../../../protocol/http/case-ops.ts";
 import type { Json, ResultOut } from "../../../protocol/http/responses.ts";

@@ -2,7 +2,7 @@
  * Values as models and pages get them: plain JSON, without the marks by which the SDK stores dates, bytes and classes.
  */
 import type { ModelMessage } from "ai";
-import { withDateStrings } from "../../../migrations/runs/values.ts";
+import { withDateStrings } from "../../values/stored/quirks.ts";
 import { plainView } from "../../../protocol/forms.ts";
 import type { Json } from "../../../protocol/http/responses.ts";
 import { toBase64 } from "../../values/stored/bytes.ts";

@@ -1,5 +1,4 @@
 /** Starts runs. The node builds a run from the body that this file makes, and compares it with one that exists. */
-import { fingerprinted } from "../../../migrations/runs/values.ts";
 import { present } from "../../../protocol/frozen/present.ts";
 import { fingerprint } from "../../../protocol/frozen/fingerprint.ts";
 import { inboxChannel } from "../../../protocol/names.ts";
@@ -20,7 +19,7 @@ import { newData, newSpawn, refOf, type MessageRef, type RunOptions } from "../.
 import type { Spawn, Started } from "../../values/start.ts";
 import type * as web from "../../values/web.ts";
 import { codingOf, type Access } from "./access.ts";
-import { conflictText } from "../../../runs/format/values/input-hash.ts";
+import { conflictText, fingerprinted } from "../../../runs/format/values/input-hash.ts";
 import { encodedRuns } from "./encoded.ts";
 import { historyOption } from "./histories.ts";
 import { checkUpload } from "./plain-uploads.ts";

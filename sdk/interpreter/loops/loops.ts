@@ -62,7 +62,7 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
   const vars = varsOfIteration(run, op);
   const cancelled = branch.cancellation.reason && (branch.cancellation.isUntold(branch) ? "untold" : true);
   const before: Partial<LoopFrame> = run.loops?.frames.get(op) ?? nowNotes(run);
-  const { t, spared, received, lostValues, childTypes, promises, handedOver, messages, isGuarded } = before;
+  const { t, spared, received, lostValues, childTypes, promises, handedOver, messages } = before;
   ensureLoops(run).frames.set(op, {
     n,
     carry,
@@ -70,7 +70,7 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
     ...vars,
     ...epochOf(run, scope),
     ...timeOf(run, scope),
-    ...present({ received, lostValues, childTypes, promises, handedOver, spared, t, cancelled, messages, isGuarded }),
+    ...present({ received, lostValues, childTypes, promises, handedOver, spared, t, cancelled, messages }),
   });
 }
 

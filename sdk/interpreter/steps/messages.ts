@@ -19,22 +19,16 @@ import type { Scope } from "../scope.ts";
 /**
  * Call this when the code asks for a select. From its first new wait for a message on, the keys of a loop follow its
  * messages. An iteration that has received one before keeps its keys. The runs of a schedule get theirs from their time.
- * @param mayGuard the run may get a layout that only some workers read. A run without steps needs none, because the
- *   keys of a child are stored with its start
  */
-export function expectMessages(run: Run, scope: Scope, cases: readonly CaseBody[], mayGuard = false): void {
+export function expectMessages(run: Run, scope: Scope, cases: readonly CaseBody[]): void {
   const { id, workflow } = run.origin;
-  if (!scope.inLoop || run.isReplay || workflow.name === scheduleName || !(mayGuard || workflow.hasNoSteps)) return;
+  if (!scope.inLoop || run.isReplay || workflow.name === scheduleName) return;
   const isInbox = (chan: string) => isInboxOf(id, chan) || (isBuiltIn(workflow) && chan === inboxChannel(id));
   if (!cases.some(({ Op, Chan }) => Op === caseOps.recv && isInbox(String(Chan)))) return;
   const iteration = iterationOf(scope);
   const frame = frameOf(run, iteration);
   if (frame === undefined || frame.messages !== undefined || run.loops?.messages.has(iteration)) return;
-  ensureLoops(run).frames.set(iteration.replace(/@\d+$/, ""), {
-    ...frame,
-    messages: "",
-    ...(!workflow.hasNoSteps && { isGuarded: true }),
-  });
+  ensureLoops(run).frames.set(iteration.replace(/@\d+$/, ""), { ...frame, messages: "" });
 }
 
 /** Notes what a select in `scope` has received at `chan`, if it is a signal or a request. */

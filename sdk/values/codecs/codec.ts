@@ -5,7 +5,7 @@
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
  * are there to be read by people.
  */
-import { sealedIn } from "../../../migrations/runs/values.ts";
+import { sealedIn } from "../../../runs/stored.ts";
 import type { Json } from "../../../protocol/http/responses.ts";
 import { keysIn } from "../../../protocol/large-values.ts";
 import { isEnvelope, type Envelope } from "../../../runs/format/run.ts";

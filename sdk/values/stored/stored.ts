@@ -1,6 +1,7 @@
 /** Reads and writes the data of a run, whose journal is in `Data` or in the journal of its state. */
 import type { Json } from "../../../protocol/http/responses.ts";
-import { journalChange, factsOf, readRun, writeRun } from "../../../runs/format/format.ts";
+import { journalChange, factsOf, writeRun } from "../../../runs/format/format.ts";
+import { readRun } from "../../../runs/stored.ts";
 import type { PatchBody } from "../../../protocol/http/requests.ts";
 import { read, write, type Coding } from "../codecs/coding.ts";
 import type { JournalEntry, RunningData, StoredData } from "../../../runs/format/run.ts";

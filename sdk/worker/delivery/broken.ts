@@ -13,7 +13,7 @@ import {
   type Wreck,
 } from "../../interpreter/for-worker.ts";
 import type { ResultOut, StateOut } from "../../../protocol/http/responses.ts";
-import { readData } from "../../../runs/format/format.ts";
+import { readData } from "../../../runs/stored.ts";
 import { isSharedCase } from "../../../runs/format/offers.ts";
 import { parseLabel } from "../../../runs/format/operation.ts";
 import { inboxChannel, isMessage } from "../../../protocol/names.ts";

@@ -4,7 +4,8 @@
  */
 import { skewOf } from "../../interpreter/for-worker.ts";
 import type { StateOut } from "../../../protocol/http/responses.ts";
-import { inStoredForm, isRunData, workflowOf } from "../../../runs/format/format.ts";
+import { isRunData, workflowOf } from "../../../runs/format/format.ts";
+import { inStoredForm } from "../../../runs/stored.ts";
 import { prefixOf } from "../../../protocol/names.ts";
 import type { StoredData } from "../../../runs/format/run.ts";
 import { restoreOf } from "../../client/runs/access.ts";

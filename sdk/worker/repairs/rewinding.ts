@@ -2,7 +2,7 @@
  * Completes a *rewind*: a repair that has sent a run back, such as a retry or a reset. Only a worker can tell whether
  * the code fits the part of the journal that stays, and which cancelled children the code still waits for.
  */
-import { lacksMarks } from "../../../migrations/runs/compensations.ts";
+import { lacksMarks, readData } from "../../../runs/stored.ts";
 import { caseOps } from "../../../protocol/http/case-ops.ts";
 import {
   checkAskedWork,
@@ -21,7 +21,6 @@ import {
   type Run,
 } from "../../interpreter/for-worker.ts";
 import type { ResultOut, SelectOut, StateOut } from "../../../protocol/http/responses.ts";
-import { readData } from "../../../runs/format/format.ts";
 import { cancelChannel, cancelSelect, resultChannel } from "../../../protocol/frozen/names.ts";
 import { isEndChannel } from "../../../protocol/names.ts";
 import type { SelectBody } from "../../../protocol/http/requests.ts";

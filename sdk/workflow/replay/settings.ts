@@ -26,8 +26,6 @@ export interface Settings extends Origin {
   readonly onBroken?: (error: SlctError) => void;
   /** The namespace of the worker's client. */
   readonly namespace?: string | undefined;
-  /** The cluster has the newest version, so the run may get a stored layout that needs that version. */
-  readonly mayGuard?: boolean | undefined;
   /** Lets the SDK's own steps ask whether a state exists. It is absent in a replay or a check. */
   readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
   /**

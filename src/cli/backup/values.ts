@@ -12,7 +12,6 @@ import type { Need } from "../../../cluster/values/references.ts";
 import { copyValue, storesSource, type Copied, type Source } from "../../../cluster/values/sources.ts";
 import { openObjectStore } from "../../../cluster/object-store/open.ts";
 import { StoreError, type ObjectStore, type Upload } from "../../../cluster/object-store/store.ts";
-import { valuesFileOf } from "../../../migrations/backup-values.ts";
 import { keyText, type Key } from "../../../protocol/large-values.ts";
 import { countText } from "../../../runs/views/phrase.ts";
 import { isSlctError } from "../../../sdk/client.ts";
@@ -54,7 +53,8 @@ const nodeMsMax = 15_000;
 // -------------------------------------------------------------------------------------------------------------- sources
 
 export async function sourcesOfFile(file: string): Promise<Source[]> {
-  const attached = await Promise.all([file, valuesFileOf(file)].map(readAttached));
+  // A backup of a cluster version below 4 can have its values in a second file.
+  const attached = await Promise.all([file, `${file}.values`].map(readAttached));
   return attached
     .filter((values) => values !== undefined)
     .map((values) => (key, signal) => Promise.resolve(values.get(keyText(key), signal)));

@@ -1,6 +1,7 @@
 /** What a run shows when its worker releases it, and what its timeline says about a lost attempt. */
 import { beforeEach, expect, test } from "vitest";
-import { activity, encrypted, implement, workflow, type Codec, type RunContext } from "../../../sdk/sdk.ts";
+import { createClient, type Fetch } from "../../../sdk/client.ts";
+import { activity, encrypted, implement, worker, workflow, type Codec, type RunContext } from "../../../sdk/sdk.ts";
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.ts";
 
 useTestCluster();
@@ -115,4 +116,21 @@ test.for([
   );
   const [lost] = await attemptsOf(of === "a step" ? "main/1" : "tasks/1");
   expect([lost, (await cluster.client.run("main/1").get()).Status]).toEqual([error, status]);
+});
+
+test("a run whose layout a worker does not know advises to upgrade that worker", async () => {
+  const main = workflow("main", { version: 1 }, charge);
+  const fetch: Fetch = async (url, init) => {
+    const response = await cluster.fetch(url, init);
+    if (!url.includes("/poll") || !response.ok) return response;
+    return new Response((await response.text()).replace(/"slct":\d+/, '"slct":99'), response);
+  };
+  const clock = cluster.newWorkerClock();
+  const own = createClient({ endpoints: "http://memory", fetch, clock, namespace: "app", token: "slct_test" });
+  const old = worker({ workflows: [main], client: own, clock, warn: () => undefined });
+  const run = await cluster.client.start(main);
+  await cluster.untilQuiescent();
+  await cluster.complete(old.stop());
+  const Message = expect.stringContaining("That worker is too old") as string;
+  expect(await run.get()).toMatchObject({ Status: "pending", Problem: { Code: "given_back", Message } });
 });

@@ -113,7 +113,7 @@ test("the names of inboxes and of keys are kept for runs that hold places or wai
 const t = 1_893_456_000_000;
 const head = { process: "job", version: "1" };
 const seed = "1f276d5f106de98f12d27f4c4a8e8c16";
-const running = { process: ["job"], version: "1", seed, input: null, keepsDates: true, refusedValue: true };
+const running = { process: ["job"], version: "1", seed, input: null };
 const started = { op: "start", is: "start", at: t, case: 0, t };
 
 /**
@@ -141,12 +141,12 @@ describe("a run that has refused a signal", () => {
   const data = { ...running, turn: 2, waits: { [t]: ["1.0.1"] } };
   const large = "x".repeat(5000);
   const spill = { op: "spill", is: "spill", did: true, of: "input", whole: { input: large } };
-  const layout7 = { Data: { slct: 7, ...data, journal: [started, refusal] }, Journal: undefined };
-  const layout8 = { Data: { slct: 8, ...data, spilled: { input: 0 } }, Journal: [spill, started, refusal] };
+  const layout10 = { Data: { slct: 10, ...data, journal: [started, refusal] }, Journal: undefined };
+  const layout11 = { Data: { slct: 11, ...data, spilled: { input: 0 } }, Journal: [spill, started, refusal] };
 
   describe.for([
-    { layout: 7, input: null, stored: layout7 },
-    { layout: 8, input: large, stored: layout8 },
+    { layout: 10, input: null, stored: layout10 },
+    { layout: 11, input: large, stored: layout11 },
   ])("in layout $layout", ({ input, stored, layout }) => {
     const result = [7, input?.length ?? 0];
 
@@ -169,7 +169,7 @@ describe("a run that has refused a signal", () => {
       expect(await storedRun()).toEqual(stored);
       await cluster.client.run("job/1").tell("n", 7);
       expect(await cluster.complete(cluster.client.run("job/1").result())).toEqual(result);
-      expect(await dataOf("job/1")).toMatchObject({ slct: 1, ran: { slct: layout } });
+      expect(await dataOf("job/1")).toMatchObject({ slct: 10, ran: { slct: layout } });
     });
 
     test("is read so", async () => {
@@ -198,8 +198,8 @@ describe("a run that has ended with a failed compensation", () => {
   ];
   const result = { error: { message: "no stock; undoing it: bank is down", code: "failed" } };
   const Data = {
-    ...{ slct: 1, ...head, result, failed: true },
-    ran: { slct: 7, ...running, followed: [], turn: 2, journal },
+    ...{ slct: 10, ...head, result, failed: true },
+    ran: { slct: 10, ...running, followed: [], turn: 2, journal },
     owed: { error, op: "1", is: "step refund" },
   };
 
@@ -225,7 +225,7 @@ describe("a run that has ended with a failed compensation", () => {
     let refunds = 0;
     const code = saga(() => (refunds++, null));
     expect(await cluster.client.run("job/1").retry()).toBe(true);
-    expect(await dataOf("job/1")).toMatchObject({ slct: 7, retried: { isOwed: true } });
+    expect(await dataOf("job/1")).toMatchObject({ slct: 10, retried: { isOwed: true } });
     work(code);
     const { message } = await failureOf(cluster.complete(cluster.client.run("job/1").result()));
     expect([message, refunds]).toEqual(["no stock", 1]);
@@ -238,7 +238,7 @@ test("a take is stored so", async () => {
   await start("1");
   await cluster.untilQuiescent();
   const journal = [started, { op: "1", is: "take db", at: t, case: 0, data: t, t, ms: 0 }];
-  expect(await storedRun()).toMatchObject({ Data: { slct: 7, journal, takes: { 1: "spent" } } });
+  expect(await storedRun()).toMatchObject({ Data: { slct: 10, journal, takes: { 1: "spent" } } });
 });
 
 test("a window stores its target", async () => {
@@ -261,7 +261,7 @@ test("a loop that has spared the channels of a child is stored so", async () => 
   await start("1");
   await cluster.untilQuiescent();
   expect((await dataOf("job/1")).loops).toEqual({
-    1: { n: 1, carry: "child/1", messages: "", isGuarded: true, spared: ["child/1"], childTypes: ["child"], t, now: t },
+    1: { n: 1, carry: "child/1", messages: "", spared: ["child/1"], childTypes: ["child"], t, now: t },
   });
   await cluster.client.run("job/1").tell("go", null);
   expect(await cluster.client.run("job/1").result()).toBe("child/1");
@@ -292,7 +292,7 @@ describe("a run with a large value that has drawn after a reset", () => {
   const retried = { round: 1, keys: 1, at: t, attempts: 0, error, step: "point" };
   const stored = {
     Data: {
-      slct: 8,
+      slct: 11,
       ...running,
       retried,
       turn: 3,
@@ -346,7 +346,7 @@ test("a map, a request and its response are stored so, and a replay reads them",
   await cluster.untilQuiescent();
   expect(await cluster.client.recv(`job/1/~re/${reply}`)).toMatchObject({ closed: true, value: { value: 4 } });
   expect(await dataOf(run.id)).toMatchObject({
-    slct: 7,
+    slct: 10,
     maps: { 2: { total: 1, completed: 0, failed: 0, running: 1 } },
     journal: [
       { op: "start" },
@@ -378,14 +378,14 @@ test("bytes and a lookalike are stored so", async () => {
   await cluster.client.run(run.id).tell("go", null);
   await cluster.untilQuiescent();
   expect(await dataOf(run.id)).toMatchObject({
-    slct: 7,
+    slct: 10,
     turn: 0,
     input: [
       { $slct: "bytes", base64: "AQID" },
       { $slct: "escaped", json: '{"$slct":"bytes","base64":"AQID"}' },
     ],
   });
-  expect(await dataOf((await cluster.client.start("job", input)).id)).toMatchObject({ slct: 9, version: "" });
+  expect(await dataOf((await cluster.client.start("job", input)).id)).toMatchObject({ slct: 12, version: "" });
   work(code);
   expect(await cluster.complete(run.result())).toEqual([input, null]);
 });

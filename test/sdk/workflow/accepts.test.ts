@@ -116,7 +116,7 @@ test("what runs, and what was started without `raw`, is not checked again", asyn
     for (const one of started) expect(await cluster.complete(one.result())).toBe(5);
     const seed = "0".repeat(32);
     const data = {
-      slct: 7,
+      slct: 10,
       process: ["alone"],
       version: "1",
       seed,

@@ -137,7 +137,7 @@ test.for([[], [encrypted(new Uint8Array(16))]])(
       (await client.getTimeline(id, { values: "full" })).Records[0]?.Output,
     ];
     await cluster.advance("1s");
-    if (codec.length === 0) expect(await dataOf(id)).toMatchObject({ slct: 8, input: null });
+    if (codec.length === 0) expect(await dataOf(id)).toMatchObject({ slct: 11, input: null });
     expect(await inputs()).toEqual([input, input]);
     await cluster.advance("1m");
     expect(await inputs()).toEqual([input, input]);

@@ -6,7 +6,7 @@
  */
 import { markLabel } from "../../../../protocol/labels.ts";
 import { isMessage } from "../../../../protocol/names.ts";
-import { retriedRun } from "../../../format/repairs/owed.ts";
+import { retriedRun } from "../../../stored.ts";
 import {
   adviceForLaterRun,
   isFoundAgain,
