@@ -7,7 +7,7 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { VersionedMachine } from "../migrations/machine.ts";
+import { VersionedMachine } from "./machine.ts";
 import { invariant } from "../protocol/frozen/invariant.ts";
 import type { NodeHooks, OpenLinks } from "./assemble.ts";
 import type { DirectoryLocation } from "./backup/claim.ts";

@@ -2,7 +2,7 @@
  * Serves the questions of docs/reference/problems.md from this node's records. cluster/inspect/ decides what to say, and
  * this file reads the pages for it.
  */
-import { unlistedLimits } from "../../migrations/limits.ts";
+import { unlistedLimits } from "./unlisted-limits.ts";
 import { SlctError } from "../../protocol/errors.ts";
 import type {
   FindingsOut,

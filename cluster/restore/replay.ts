@@ -6,7 +6,7 @@ import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Entry } from "../../raft/types.ts";
-import { VersionedMachine } from "../../migrations/machine.ts";
+import { VersionedMachine } from "../machine.ts";
 import { Applier } from "../applier.ts";
 import { logTimeOf } from "../assemble.ts";
 import type { Point, Records } from "../backup/download.ts";

@@ -13,7 +13,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { VersionedMachine } from "../../migrations/machine.ts";
+import { VersionedMachine } from "../machine.ts";
 import { decodeConfiguration } from "../../raft/configuration.ts";
 import type { Address, Configuration, NodeId } from "../../raft/types.ts";
 import { dueOf, keys } from "../../select/keys.ts";

@@ -32,7 +32,7 @@ import type { Begun, Holder, JournalEntry, LeaseDetails, StoredSignal, PastEntry
 import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/http/runs.ts";
 import { errorOut, inputOf, isEnd, valuesOf, type RunView } from "./summary.ts";
 import { heldSignals, isUnseenValue } from "./unread.ts";
-import { storedPast, withPast } from "../format/past.ts";
+import { storedPast, withPast } from "./past.ts";
 
 export const valueModes = ["cut", "full", "none"] as const;
 

@@ -4,7 +4,7 @@
  */
 import { newestVersion } from "../../protocol/frozen/versions.ts";
 import { SlctError } from "../../protocol/errors.ts";
-import { VersionedMachine } from "../../migrations/machine.ts";
+import { VersionedMachine } from "../../cluster/machine.ts";
 import type { Command } from "../../select/command.ts";
 import type { Applied } from "../../select/outcome.ts";
 import type { Settings } from "../../select/types.ts";

@@ -1,7 +1,7 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
-import { hasUnknownAborts } from "../../../migrations/runs/unknown.ts";
+import { hasUnknownAborts } from "./unknown.ts";
 import { cancelSelect } from "../../../protocol/frozen/names.ts";
 import { hasHadWorker, leasedSteps } from "../amend.ts";
 import { isOperation, readAs } from "../../format/format.ts";

@@ -9,7 +9,7 @@ import {
   oldRunsOf,
   releasedHolder,
   type OldRuns,
-} from "../../../migrations/runs/schedules.ts";
+} from "./old-schedules.ts";
 import type { Json } from "../../client.ts";
 import { Failure, isSlctError } from "../../values/errors.ts";
 import { inputOf, passing, toStored } from "../../values/stored/json.ts";

@@ -2,7 +2,7 @@
  * How a worker leaves a run whose code has broken, for example with a bug. A cancellation or a timeout ends the run,
  * and otherwise it is paused.
  */
-import { withFailedIteration } from "../../../migrations/runs/loop-bugs.ts";
+import { withFailedIteration } from "./loop-bugs.ts";
 import { caseOps } from "../../../protocol/http/case-ops.ts";
 import {
   brokenEndOf,

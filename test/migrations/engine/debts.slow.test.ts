@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { Timers } from "../../../cluster/deadlines/timers.ts";
-import { VersionedMachine } from "../../../migrations/machine.ts";
+import { VersionedMachine } from "../../../cluster/machine.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";
 import type { Command, Entry } from "../../../select/command.ts";

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { VersionedMachine } from "../../../migrations/machine.ts";
+import { VersionedMachine } from "../../../cluster/machine.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { versionIn } from "../../../select/version.ts";
 import { loadIndexes } from "../../../cluster/store/load-indexes.ts";

@@ -1,6 +1,6 @@
 /** The offers that the frozen engine has stored follow today's rules after the rise, and keep their order. */
 import { expect, test } from "vitest";
-import { VersionedMachine } from "../../../migrations/machine.ts";
+import { VersionedMachine } from "../../../cluster/machine.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";
 import { keys } from "../../../select/keys.ts";

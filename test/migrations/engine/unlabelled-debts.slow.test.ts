@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { Timers } from "../../../cluster/deadlines/timers.ts";
-import { VersionedMachine } from "../../../migrations/machine.ts";
+import { VersionedMachine } from "../../../cluster/machine.ts";
 import { frozenVersion } from "../../../migrations/version.ts";
 import { newestVersion } from "../../../protocol/frozen/versions.ts";
 import { labelsMax } from "../../../protocol/labels.ts";

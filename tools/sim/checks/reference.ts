@@ -10,7 +10,7 @@ import { decodeEntry, type Origin } from "../../../cluster/codec.ts";
 import type { Command } from "../../../select/command.ts";
 import type { Applied } from "../../../select/outcome.ts";
 import { compareKeys } from "../../../select/keys.ts";
-import { VersionedMachine } from "../../../migrations/machine.ts";
+import { VersionedMachine } from "../../../cluster/machine.ts";
 import type { Configuration, Entry, Index, Term, Address } from "../../../raft/types.ts";
 import { equal } from "./equal.ts";
 import { compareRecords, findDeadline, modelNames } from "../model/checks/compare.ts";

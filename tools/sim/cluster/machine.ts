@@ -2,7 +2,7 @@
  * The engine of a node. It reports each entry before it applies it.
  */
 import type { Entry } from "../../../select/command.ts";
-import { VersionedMachine } from "../../../migrations/machine.ts";
+import { VersionedMachine } from "../../../cluster/machine.ts";
 import type { Applied } from "../../../select/outcome.ts";
 import type { Steps } from "../../../select/txn.ts";
 import type { View } from "../../../select/view.ts";

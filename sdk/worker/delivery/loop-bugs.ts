@@ -2,8 +2,8 @@
  * Up to release 0.5.0, a loop has stored the bug of its body as its end. A replay throws that bug again, and never calls
  * the corrected body. So a worker that meets such a bug opens the failed iteration again.
  */
-import { readAs } from "../../runs/format/format.ts";
-import type { RunningData } from "../../runs/format/run.ts";
+import { readAs } from "../../../runs/format/format.ts";
+import type { RunningData } from "../../../runs/format/run.ts";
 
 /**
  * @param causes the operations whose errors the code has thrown as its bug

@@ -4,10 +4,10 @@
  * Such a limit is an ordinary state with the status `done`, among millions. It has pools while it is in use. And retention
  * never deletes it, so it is among the oldest of those states after one retention time at the latest.
  */
-import { search, type Readable } from "../cluster/requests/search.ts";
-import { rangeOfNames, type NameQuery } from "../cluster/requests/scan.ts";
-import { isOfLimit } from "../protocol/frozen/limits.ts";
-import { compareKeys, keys } from "../select/keys.ts";
+import { search, type Readable } from "../requests/search.ts";
+import { rangeOfNames, type NameQuery } from "../requests/scan.ts";
+import { isOfLimit } from "../../protocol/frozen/limits.ts";
+import { compareKeys, keys } from "../../select/keys.ts";
 
 /** The search by age reads this many states. */
 const oldestMax = 1000;

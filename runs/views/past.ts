@@ -3,12 +3,12 @@
  * so they must stay small.
  */
 import { present } from "../../protocol/frozen/present.ts";
-import { errorOf, readEntry } from "./format.ts";
+import { errorOf, readEntry } from "../format/format.ts";
 import { readStepNotes, writeStepNotes } from "../stored.ts";
-import { isFolded } from "./maps.ts";
-import { stepNameIn } from "./operation.ts";
-import type { Past, PastEntry, RunNotes } from "./run.ts";
-import { shortError } from "./values/shorten.ts";
+import { isFolded } from "../format/maps.ts";
+import { stepNameIn } from "../format/operation.ts";
+import type { Past, PastEntry, RunNotes } from "../format/run.ts";
+import { shortError } from "../format/values/shorten.ts";
 
 const entriesMax = 20;
 /** The entries may have this many characters of JSON together. */

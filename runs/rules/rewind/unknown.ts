@@ -1,11 +1,11 @@
 /**
  * Workers up to 0.4.0 have not noted all that a repair must know. This file tells what is unknown in their runs.
  */
-import { cancelSelect } from "../../protocol/frozen/names.ts";
-import { errorOf, readAs } from "../../runs/format/format.ts";
-import { hasFailedItem } from "../../runs/format/maps.ts";
-import { labelOf } from "../../runs/format/operation.ts";
-import { marks, type JournalEntry, type RunningData } from "../../runs/format/run.ts";
+import { cancelSelect } from "../../../protocol/frozen/names.ts";
+import { errorOf, readAs } from "../../format/format.ts";
+import { hasFailedItem } from "../../format/maps.ts";
+import { labelOf } from "../../format/operation.ts";
+import { marks, type JournalEntry, type RunningData } from "../../format/run.ts";
 
 /**
  * Whether the failure of a loop, a map or a scope, or the interruption of a map, may have aborted a step of which such a

@@ -4,14 +4,14 @@
  *
  * This is workflow code that stored journals replay, so it cannot be a conversion in migrations/.
  */
-import type { RunContext } from "../../sdk/workflow/context.ts";
-import { mapped, unescaped } from "../../protocol/forms.ts";
-import { isEscaped } from "../../protocol/large-values.ts";
-import type { Json } from "../../protocol/http/responses.ts";
-import { queuedName } from "../../runs/format/internal.ts";
-import { define } from "../../sdk/workflow/definition.ts";
-import type { Run } from "../../sdk/library/schedules/overlap.ts";
-import { lookAt, lookEvery, mayBeOpen, type Start } from "../../sdk/library/schedules/runs.ts";
+import type { RunContext } from "../../workflow/context.ts";
+import { mapped, unescaped } from "../../../protocol/forms.ts";
+import { isEscaped } from "../../../protocol/large-values.ts";
+import type { Json } from "../../../protocol/http/responses.ts";
+import { queuedName } from "../../../runs/format/internal.ts";
+import { define } from "../../workflow/definition.ts";
+import type { Run } from "./overlap.ts";
+import { lookAt, lookEvery, mayBeOpen, type Start } from "./runs.ts";
 
 /** Holds back the runs that such a scheduler has queued. */
 export const releasedHolder = define(

@@ -13,8 +13,8 @@ import type { Applied } from "../select/outcome.ts";
 import { writeChanges, type Steps } from "../select/txn.ts";
 import type { Demand, StateId } from "../select/types.ts";
 import type { Changes, View } from "../select/view.ts";
-import { Machine as FrozenMachine, type FrozenEngine } from "./engine-4.js";
-import { frozenVersion } from "./version.ts";
+import { Machine as FrozenMachine, type FrozenEngine } from "../migrations/engine-4.js";
+import { frozenVersion } from "../migrations/version.ts";
 import { versionIn } from "../select/version.ts";
 
 export class VersionedMachine implements Engine {
