@@ -10,7 +10,7 @@ import { covers, senderOf, type WorkerHeartbeat } from "../../protocol/http/work
 import type { Command } from "../../select/command.ts";
 import { BySender } from "../inspect/senders.ts";
 import type { Time } from "../environment.ts";
-import { search, type Readable } from "../requests/search.ts";
+import { search, type Readable } from "../reading/search.ts";
 
 export interface WorkerHeartbeatsOptions {
   readonly store: Readable;

@@ -12,7 +12,7 @@ import { WorkTable, type Work } from "../inspect/work.ts";
 import { typeFor } from "../inspect/workers.ts";
 import { pause, type Time } from "../environment.ts";
 import { byType } from "./findings.ts";
-import { countAllTypes, type Readable, type TypeCount } from "../requests/search.ts";
+import { countAllTypes, type Readable, type TypeCount } from "../reading/search.ts";
 
 /** Counts that are read without a pause: at most six of each type. */
 const rowsMax = 300;

@@ -18,7 +18,7 @@ import type { Chan, State } from "../../select/types.ts";
 import type { StateQuery } from "../node.ts";
 import { limitsWithQueues, stoppedOf } from "./limit-use.ts";
 import { examinedMax, type Pacer } from "./pacer.ts";
-import { countTypes, search, searchChans, type Readable } from "../requests/search.ts";
+import { countTypes, search, searchChans, type Readable } from "../reading/search.ts";
 import { findStuck } from "./stuck.ts";
 
 /**

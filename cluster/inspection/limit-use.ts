@@ -15,8 +15,8 @@ import { membersMax } from "../inspect/problems.ts";
 import type { Reader } from "../inspect/reader.ts";
 import { sinceOf } from "../inspect/state.ts";
 import { useOfPool } from "../inspect/takes.ts";
-import { rangeOfNames, scan, successor, type NameQuery } from "../requests/scan.ts";
-import type { Readable } from "../requests/search.ts";
+import { rangeOfNames, scan, successor, type NameQuery } from "../reading/scan.ts";
+import type { Readable } from "../reading/search.ts";
 
 const keysShownMax = 100;
 

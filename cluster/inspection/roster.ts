@@ -10,8 +10,8 @@ import { typeFor, type Workers } from "../inspect/workers.ts";
 import { keys } from "../../select/keys.ts";
 import type { Demand } from "../../select/types.ts";
 import type { Question } from "../node.ts";
-import { scan } from "../requests/scan.ts";
-import { countTypes, search, type Readable } from "../requests/search.ts";
+import { scan } from "../reading/scan.ts";
+import { countTypes, search, type Readable } from "../reading/search.ts";
 
 /** The most workers or queues in one response. */
 export const listedMax = 1000;

@@ -7,7 +7,7 @@ import { Holders } from "../inspect/holders.ts";
 import { stuckOf } from "../inspect/stuck.ts";
 import type { State, StateId } from "../../select/types.ts";
 import type { Pacer } from "./pacer.ts";
-import type { Readable } from "../requests/search.ts";
+import type { Readable } from "../reading/search.ts";
 
 /** The first search covers the children that a run watches at a time. The second one is rare, and confirms a problem. */
 const runsMax = { first: 300, second: 1000 } as const;

@@ -4,8 +4,8 @@
  * Such a limit is an ordinary state with the status `done`, among millions. It has pools while it is in use. And retention
  * never deletes it, so it is among the oldest of those states after one retention time at the latest.
  */
-import { search, type Readable } from "../requests/search.ts";
-import { rangeOfNames, type NameQuery } from "../requests/scan.ts";
+import { search, type Readable } from "../reading/search.ts";
+import { rangeOfNames, type NameQuery } from "../reading/scan.ts";
 import { isOfLimit } from "../../protocol/frozen/limits.ts";
 import { compareKeys, keys } from "../../select/keys.ts";
 

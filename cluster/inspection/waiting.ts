@@ -9,7 +9,7 @@ import { waitersIn } from "../../select/channels/chan.ts";
 import { keys } from "../../select/keys.ts";
 import type { Chan, Meta, State } from "../../select/types.ts";
 import type { Store } from "../storage.ts";
-import { bytesOf, readBytesMax } from "../requests/scan.ts";
+import { bytesOf, readBytesMax } from "../reading/scan.ts";
 
 type Records = Pick<Store, "get">;
 

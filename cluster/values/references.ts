@@ -7,7 +7,7 @@ import { isEnvelope } from "../../runs/format/run.ts";
 import { keys } from "../../select/keys.ts";
 import { withoutParts } from "../../select/states/packed.ts";
 import type { Raw, State, Waiter } from "../../select/types.ts";
-import { unpackedEntry } from "../requests/journal-packing.ts";
+import { unpackedEntry } from "../reading/journal-packing.ts";
 import { decodeRecord } from "../store/record.ts";
 
 export interface Need {

@@ -10,7 +10,7 @@ import { keys } from "../../select/keys.ts";
 import type { Raw } from "../../select/types.ts";
 import { decodeEntry, stampOf } from "../codec.ts";
 import type { Time } from "../environment.ts";
-import { unpackedEntry } from "../requests/journal-packing.ts";
+import { unpackedEntry } from "../reading/journal-packing.ts";
 import type { ReadView } from "../storage.ts";
 import { restFor } from "../store/range.ts";
 import { decodeRecord } from "../store/record.ts";

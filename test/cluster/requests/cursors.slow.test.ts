@@ -3,7 +3,7 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { systemTime } from "../../../cluster/environment.ts";
-import { scanMax } from "../../../cluster/requests/scan.ts";
+import { scanMax } from "../../../cluster/reading/scan.ts";
 import { MemoryNode } from "../../../src/testing/memory-node.ts";
 import { pad } from "../../../select/keys.ts";
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { Inspector } from "../../../cluster/inspection/inspector.ts";
 import { listedMax } from "../../../cluster/inspection/roster.ts";
-import { countTypes, typeRowsMax } from "../../../cluster/requests/search.ts";
+import { countTypes, typeRowsMax } from "../../../cluster/reading/search.ts";
 import { systemTime } from "../../../cluster/environment.ts";
 import type { QueuesOut, WorkersOut } from "../../../protocol/http/runs.ts";
 import type { Command, CommandOf } from "../../../select/command.ts";

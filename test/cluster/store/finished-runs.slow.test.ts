@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { countStates } from "../../../cluster/requests/search.ts";
+import { countStates } from "../../../cluster/reading/search.ts";
 import { LevelStore } from "../../../cluster/store/level-store.ts";
 import { Db } from "../../../cluster/store/level/level.ts";
 import { ValueReader } from "../../../cluster/store/value-files/reader.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { StateQuery } from "../../../../cluster/node.ts";
 import { listStates, type Readable } from "../../../../cluster/requests/queries.ts";
-import { search, searchChans } from "../../../../cluster/requests/search.ts";
+import { search, searchChans } from "../../../../cluster/reading/search.ts";
 import { LevelStore } from "../../../../cluster/store/level-store.ts";
 import { compareKeys, keys } from "../../../../select/keys.ts";
 import { unreadLabel } from "../../../../select/rows.ts";
