@@ -1,7 +1,6 @@
 /**
  * Sends the requests of a client with the ID token of a person, and renews that token when it is due or refused.
  */
-import { SlctError } from "../sdk/values/errors.ts";
 import { IssuerAway } from "./issuer.ts";
 import { renew, SignInNeeded, type Login } from "./login.ts";
 
@@ -15,17 +14,22 @@ export interface LoginStore {
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
+/** The error that the client understands, such as `SlctError` of the SDK. */
+type ErrorClass = new (code: "no_issuer" | "unauthorized", message: string, more: { status: number }) => Error;
+
 /** After a failed renewal, the issuer is not asked again for this long. */
 const retryMs = 2000;
 /** A node that has held a request for this long had accepted its token, which has expired since. */
 const heldMsMin = 500;
 
 export class SignedIn {
+  readonly #ClientError: ErrorClass;
   readonly #store: LoginStore;
   #renewing: Promise<Login> | undefined;
   #failed: { readonly idToken: string; readonly error: unknown; readonly untilMs: number } | undefined;
 
-  constructor(store: LoginStore) {
+  constructor(ClientError: ErrorClass, store: LoginStore) {
+    this.#ClientError = ClientError;
     this.#store = store;
   }
 
@@ -35,7 +39,7 @@ export class SignedIn {
    */
   async token(): Promise<string> {
     const login = this.#store.read();
-    if (login === undefined) throw errorOf(new SignInNeeded("You have signed out."));
+    if (login === undefined) throw this.#errorOf(new SignInNeeded("You have signed out."));
     if (Date.now() < login.renewAtMs) return login.idToken;
     try {
       return await this.#replace(login.idToken);
@@ -69,7 +73,7 @@ export class SignedIn {
       this.#renewing ??= this.#store.exclusive(() => this.#renew(idToken)).finally(() => (this.#renewing = undefined));
       return (await this.#renewing).idToken;
     } catch (error) {
-      throw errorOf(error);
+      throw this.#errorOf(error);
     }
   }
 
@@ -86,12 +90,13 @@ export class SignedIn {
       throw error;
     }
   }
-}
 
-/** A client repeats a call after 503, so a long wait outlives a short outage of the issuer. */
-function errorOf(error: unknown): unknown {
-  if (error instanceof IssuerAway) return new SlctError("no_issuer", error.message, { status: 503 });
-  return error instanceof SignInNeeded ? new SlctError("unauthorized", error.message, { status: 401 }) : error;
+  /** A client repeats a call after 503, so a long wait outlives a short outage of the issuer. */
+  #errorOf(error: unknown): unknown {
+    if (error instanceof IssuerAway) return new this.#ClientError("no_issuer", error.message, { status: 503 });
+    if (error instanceof SignInNeeded) return new this.#ClientError("unauthorized", error.message, { status: 401 });
+    return error;
+  }
 }
 
 function withShorterWait(url: string, waitedMs: number): string {

@@ -5,7 +5,6 @@
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
  */
-import { sparingDebts } from "../../migrations/debts.ts";
 import type { Command } from "../../select/command.ts";
 import { readHolds } from "../../select/leases/holds.ts";
 import { latestMs } from "../../select/timers/expire.ts";
@@ -14,6 +13,7 @@ import type { Deadline } from "../../select/timers/timer.ts";
 import type { Meta } from "../../select/types.ts";
 import { systemTime, type Time } from "../environment.ts";
 import type { Committed } from "../node.ts";
+import { sparingDebts } from "../old-records.ts";
 import type { Store } from "../storage.ts";
 import type { DeadlinesOptions } from "./deadlines.ts";
 import { expireMax, Expiry } from "./expiry.ts";

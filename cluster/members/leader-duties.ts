@@ -13,10 +13,9 @@ import type { Raft } from "../../raft/raft.ts";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.ts";
 import type { Given } from "../config.ts";
 import { systemEnvironment, type Environment } from "../environment.ts";
-import { risingTo } from "../../migrations/version.ts";
-import { conversionOf } from "../../migrations/engine-4.js";
 import type { Timers } from "../deadlines/timers.ts";
 import type { Committed } from "../node.ts";
+import { conversionOf, risingTo } from "../old-records.ts";
 import type { Store } from "../storage.ts";
 import { Learners } from "./learners.ts";
 

@@ -4,6 +4,7 @@ import { discover, isProtected, requestOptions } from "../../login/issuer.ts";
 import { clientOf, failureOf, loginOf, revoke, scopeAt, type Login, type Registration } from "../../login/login.ts";
 import { SignedIn } from "../../login/signed-fetch.ts";
 import type { SignInOut } from "../../protocol/http/sign-in.ts";
+import { SlctError } from "../../sdk/values/errors.ts";
 
 /** What the page remembers while the browser is at the issuer. */
 interface Departure extends Registration {
@@ -81,7 +82,7 @@ export const arrival = arrive();
 /** Undefined unless a person has signed in. Call it after {@link arrival}. */
 export function signedInPerson(): SignedIn | undefined {
   if (stored("login") === undefined) return undefined;
-  return new SignedIn({
+  return new SignedIn(SlctError, {
     read: () => stored<Login>("login"),
     // A renewal may end after a sign-out.
     write: (login) => stored("login") !== undefined && store("login", login),

@@ -47,6 +47,20 @@ describe("imports", () => {
     expect(violations(parseSource(path, `import { a } from "${target}";`))).toHaveLength(1);
   });
 
+  test.for([
+    ["sdk/worker/x.ts", "../../migrations/runs/data.ts"],
+    ["runs/format/x.ts", "../stored.ts"],
+    ["runs/stored.ts", "../migrations/debts.ts"],
+    ["cluster/members/x.ts", "../../migrations/version.ts"],
+    ["migrations/x.ts", "../cluster/storage.ts"],
+    ["migrations/runs/x.ts", "../../runs/stored.ts"],
+    ["cluster/inspection/x.ts", "../requests/waits.ts"],
+    ["login/x.ts", "../sdk/values/errors.ts"],
+    ["src/embedded/x.ts", "../cli/errors.ts"],
+  ] as const)("never point back, and reach migrations/ only at a door: %s cannot import %s", ([path, target]) => {
+    expect(violations(parseSource(path, `import type { a } from "${target}";`))).toHaveLength(1);
+  });
+
   test("have no cycles", () => {
     const pair = [
       parseSource("raft/a.ts", `import "./b.ts";`),

@@ -1,6 +1,6 @@
 /**
  * Who may import whom: one row per folder, the first matching row counts. A row that is not closed may also
- * import protocol/ and the pure parts of runs/.
+ * import protocol/ and the pure parts of runs/. Only the doors import migrations/, whatever their rows say.
  */
 import type { Import, Source } from "./sources.ts";
 
@@ -33,23 +33,24 @@ const seams = /^cluster\/(node|replica-context|links|storage|environment|config|
 /** A room of `cluster/` sees itself, the seams, and these other rooms. */
 const rooms: Readonly<Record<string, readonly string[]>> = {
   disk: [],
-  deadlines: ["inspect", "requests"],
-  inspection: ["inspect", "requests"],
-  requests: ["inspect", "deadlines", "inspection"],
+  reading: ["inspect"],
+  deadlines: ["inspect", "reading"],
+  inspection: ["inspect", "reading"],
+  requests: ["inspect", "reading", "deadlines", "inspection"],
   callbacks: [],
   health: [],
   log: ["disk"],
   store: ["disk", "inspect"],
   peers: ["disk"],
-  members: ["disk", "deadlines", "requests", "health"],
+  members: ["disk", "deadlines", "health"],
   snapshots: ["disk", "log", "store", "peers", "members"],
   backup: ["store", "peers", "health", "snapshots"],
-  values: ["store", "requests", "backup"],
+  values: ["store", "reading", "backup"],
   settings: ["requests", "health", "backup", "values"],
 };
 const outsideOfCluster = [
-  within("migrations", "raft", "select"),
-  /^cluster\/(codec|object-store\/(store|transfer))\.ts$/,
+  within("raft", "select"),
+  /^cluster\/(codec|machine|old-records|object-store\/(store|transfer))\.ts$/,
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue)$/,
 ];
@@ -60,25 +61,34 @@ const clusterRows = Object.entries(rooms).map(([room, others]): Row => ({
   mayTypes: clusterTypes,
 }));
 
+const belowPrograms = [within("api", "cluster", "login", "select", "raft"), openSdk, outside];
 const library = [sdk("library", "workflow", "values"), client];
 
 /** Replicas of two releases must compute the same records from an entry: protocol/frozen/README.md. */
 const frozen = within("protocol/frozen");
 const engine = within("select");
-const shared = within("protocol", "runs/format", "runs/views", "runs/rules");
+const format = within("protocol", "runs/format");
+const storedRuns = /^runs\/stored\.ts$/;
+const shared = [format, storedRuns, within("runs/views", "runs/rules")];
 /** The readers of old runs need nothing of a node, so that clients can use them. */
-const pastRuns = /^migrations\/runs/;
+const oldRuns = within("migrations/runs");
+/** Stored data is converted where it is read: the log, the records, and the data of a run. */
+const doors: Readonly<Record<string, RegExp>> = {
+  "cluster/machine.ts": /^migrations\/[^/]+$/,
+  "cluster/old-records.ts": /^migrations\/[^/]+$/,
+  "runs/stored.ts": oldRuns,
+};
 /** Outside of the engine, these decide what an entry writes. */
 const applying = /^cluster\/(applier|codec|members\/configuration|store\/(overlay|record))\.ts$/;
 
 export const matrix: readonly Row[] = [
   { from: frozen, may: [frozen], isClosed: true },
   { from: within("protocol"), may: [within("protocol")], isClosed: true },
-  { from: /^migrations\/runs\/schedules\.ts$/, may: library },
-  { from: pastRuns, may: [pastRuns] },
-  { from: within("migrations"), may: [within("migrations", "select", "cluster/requests")], mayTypes: [seams] },
-  { from: within("runs/format"), may: [within("protocol", "runs/format"), pastRuns], isClosed: true },
-  { from: within("runs/views"), may: [within("protocol", "runs/format", "runs/views"), pastRuns], isClosed: true },
+  { from: within("runs/format"), may: [format], isClosed: true },
+  { from: oldRuns, may: [oldRuns, format], isClosed: true },
+  { from: within("migrations"), may: [within("migrations"), engine, format], isClosed: true },
+  { from: storedRuns, may: [format], isClosed: true },
+  { from: within("runs/views"), may: [format, storedRuns, within("runs/views")], isClosed: true },
   { from: within("runs/rules"), may: [] },
   { from: within("raft"), may: [within("raft"), /^protocol\/frozen\/invariant\.ts$/], isClosed: true },
   {
@@ -92,7 +102,7 @@ export const matrix: readonly Row[] = [
   },
   { from: within("runs/requests"), may: [within("runs")] },
   { from: engine, may: [engine, frozen], mayTypes: [within("protocol")], isClosed: true },
-  { from: within("cluster/inspect"), may: [within("cluster/inspect", "migrations", "select")] },
+  { from: within("cluster/inspect"), may: [within("cluster/inspect", "select")] },
   {
     from: applying,
     may: [
@@ -111,13 +121,13 @@ export const matrix: readonly Row[] = [
   ...clusterRows,
   { from: seams, may: [seams, ...outsideOfCluster], mayTypes: clusterTypes },
   { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
-  { from: within("login"), may: [within("login"), /^(sdk\/values\/errors\.ts|oauth4webapi)$/] },
+  { from: within("login"), may: [within("login"), /^oauth4webapi$/] },
   {
     from: within("api"),
     may: [
       /^(login\/issuer\.ts|jose)$/,
       within("api", "runs"),
-      /^(migrations\/(gates|newer-fields)|cluster\/tallies)\.ts$/,
+      /^cluster\/tallies\.ts$/,
       /^select\/(types|command|outcome|restore|states\/run-state)\.ts$/,
       builtin,
       /^(express|ajv|prom-client|@marcbachmann\/cel-js)(\/|$)/,
@@ -152,13 +162,7 @@ export const matrix: readonly Row[] = [
   },
   {
     from: /^src\/testing\/[^/]+$/,
-    may: [
-      /^src\/testing\/[^/]+$/,
-      within("api", "cluster", "migrations", "select"),
-      openSdk,
-      builtin,
-      /^(pino|prom-client)$/,
-    ],
+    may: [/^src\/testing\/[^/]+$/, within("api", "cluster", "select"), openSdk, builtin, /^(pino|prom-client)$/],
   },
   // What users have at hand: the package, and the libraries that it can write to.
   {
@@ -173,10 +177,8 @@ export const matrix: readonly Row[] = [
     isClosed: true,
   },
   { from: within("src/testing/server"), may: [within("src", "api"), openSdk, outside] },
-  {
-    from: within("src"),
-    may: [within("src", "api", "cluster", "login", "migrations", "select", "raft"), openSdk, outside],
-  },
+  { from: within("src/node", "src/embedded"), may: [/^src\/(?!cli\/)/, ...belowPrograms] },
+  { from: within("src"), may: [within("src"), ...belowPrograms] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/, /^scripts\/flags\.ts$/] },
   { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },
@@ -186,12 +188,14 @@ export function violations(source: Pick<Source, "path" | "imports">): string[] {
   const row = matrix.find(({ from }) => from.test(source.path));
   if (row === undefined) return [`${source.path} is in a folder that the import matrix does not know`];
   return source.imports
-    .filter((one) => !allowed(row, one))
+    .filter((one) => !allowed(source.path, row, one))
     .map(({ target, typeOnly, line }) => `${source.path}:${line} imports ${typeOnly ? "types of " : ""}${target}`);
 }
 
-function allowed(row: Row, { target, typeOnly }: Import): boolean {
-  if (!row.isClosed && (shared.test(target) || pastRuns.test(target))) return true;
+function allowed(path: string, row: Row, { target, typeOnly }: Import): boolean {
+  if (target.startsWith("migrations/") && !within("migrations", "test").test(path))
+    return doors[path]?.test(target) ?? false;
+  if (!row.isClosed && shared.some((rule) => rule.test(target))) return true;
   const rules = typeOnly ? [...row.may, ...(row.mayTypes ?? [])] : row.may;
   return rules.some((rule) => rule.test(target));
 }

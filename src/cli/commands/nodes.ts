@@ -4,6 +4,8 @@
  * They load the code of a node only when they run, so that all other commands start quickly.
  */
 import type { Command } from "@commander-js/extra-typings";
+import { memberIdPattern } from "../../../api/wire/addresses.ts";
+import { UsageError } from "../errors.ts";
 import { whole } from "../input/arguments.ts";
 import { invocationOf } from "../invocation.ts";
 import { outputOf } from "../shell.ts";
@@ -99,6 +101,11 @@ export function addTokens(program: Command): void {
     .option("--waits <n>", "at most so many requests that wait on each node", whole(1))
     .option("--states <n>", "at most so many states", whole(1))
     .action((name, rights, command) => {
+      if (!memberIdPattern.test(name))
+        throw new UsageError(`a token has a name of letters, digits and -_., not "${name}"`);
+      const { metrics, admin, read = [], write = [], start = [], signal = [] } = rights;
+      if (!metrics && !admin && [read, write, start, signal].flat().length === 0)
+        throw new UsageError("a token needs a right", "Add --start, --signal, --read, --write, --metrics or --admin.");
       const made = newToken(name, rights);
       const out = outputOf(command);
       out.warn("The token, which is shown only now, and its line for the tokens file:\n");

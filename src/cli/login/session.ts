@@ -3,6 +3,7 @@
  */
 import { SignedIn, type Fetch } from "../../../login/signed-fetch.ts";
 import type { SignInOut } from "../../../protocol/http/sign-in.ts";
+import { SlctError } from "../../../sdk/values/errors.ts";
 import type { Logins, SavedLogin } from "./store.ts";
 
 export interface Session {
@@ -13,7 +14,7 @@ export interface Session {
 
 export function sessionOf(logins: Logins, saved: SavedLogin, send: Fetch = fetch): Session {
   const { endpoints, clusterId } = saved;
-  const signedIn = new SignedIn({
+  const signedIn = new SignedIn(SlctError, {
     read: () => {
       const now = logins.find(endpoints);
       return now?.clusterId === clusterId && now?.subject === saved.subject && now.issuer === saved.issuer
