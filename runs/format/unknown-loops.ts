@@ -4,6 +4,7 @@
  */
 import { caseOps } from "../../protocol/http/case-ops.ts";
 import { isInboxOf, isPromiseOf } from "../../protocol/names.ts";
+import { firedAtOf } from "./format.ts";
 import { parseLabel } from "./operation.ts";
 import type { JournalEntry, Past, PastEntry, Received } from "./run.ts";
 
@@ -41,7 +42,9 @@ export function estimatedValues(
 type Wait = Extract<PastEntry, { readonly at: number }>;
 
 function waitsOf(past: Past | undefined, loop: string): Wait[] {
-  return (past?.entries ?? []).filter((entry): entry is Wait => entry.op.startsWith(`${loop}@`) && "at" in entry);
+  return (past?.entries ?? []).filter(
+    (entry): entry is Wait => entry.op.startsWith(`${loop}@`) && firedAtOf(entry) !== undefined,
+  );
 }
 
 /** For each case of a select, the channel from which it receives, or an empty string. */

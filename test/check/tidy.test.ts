@@ -177,12 +177,13 @@ test("code compares no cluster version with a number", () => {
   check(rule, { path: "cluster/x.ts", text: `if (versionIn(store) > 1 || (await node.cluster()).version === 2) f();` });
 });
 
-test("only runs/format/format.ts knows the layouts of a run, and tells the kind of an entry from its members", () => {
+test("only format.ts and stored.ts of runs/ know the layouts of a run, and tell the kind of an entry from its members", () => {
   // Operations have a `chan` too, and begun steps a `hidden`.
   const ofKinds = kindMembers.filter((member) => member !== "chan" && member !== "hidden");
   const ownMembers = [...ofKinds, "left", "last", "keyed", "kept", "told", "given", "refused", "wentOn"];
   const rule = ({ path, tree }: Source) => {
-    if (!/^(api|console|protocol|runs|sdk|src)\//.test(path) || path === "runs/format/format.ts") return [];
+    if (!/^(api|console|protocol|runs|sdk|src)\//.test(path) || /^runs\/(format\/format|stored)\.ts$/.test(path))
+      return [];
     const isMemberTest = (node: ts.Node) =>
       ts.isBinaryExpression(node) &&
       node.operatorToken.kind === ts.SyntaxKind.InKeyword &&

@@ -1,4 +1,4 @@
-/** Runs in the layouts with `spent` and `sources` continue. With `RECORD=1`, today's worker writes their fixture first. */
+/** Runs with `spent` and `sources` continue. With `RECORD=1`, today's worker writes their fixture first. */
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { Failure, workflow, type RunContext } from "../../../sdk/sdk.ts";
 import type { MemoryNode } from "../../../src/testing/memory-node.ts";
