@@ -43,14 +43,6 @@ function statOf(pid: number): string[] {
   return readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
 }
 
-/**
- * Bytes that the process has written to files and sockets. What the system says of the disk alone counts whole folios, up
- * to 2 MiB for a changed page.
- */
-export function writtenBytes(pid: number): number {
-  return Number(/^wchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
-}
-
 /** Bytes that all processes have written to the device of `dir`; NaN if it is no block device. */
 export function deviceWrittenBytes(dir: string): number {
   const { dev } = statSync(dir);
