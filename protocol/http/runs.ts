@@ -138,7 +138,7 @@ export interface RunOut extends RunSummaryOut {
   readonly Input?: Json;
   readonly Output?: Json;
   readonly Vars?: { readonly [name: string]: Json };
-  /** The loop state with which the current iteration of each open loop has begun, by the operation of the loop. */
+  /** The carry with which the current iteration of each open loop has begun, by the operation of the loop. */
   readonly Loops?: { readonly [op: string]: Json };
   /** The run that this one was forked from. */
   readonly ForkOf?: string;
