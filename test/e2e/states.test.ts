@@ -28,6 +28,8 @@ interface Passing {
   readonly body: string;
 }
 
+type Fault = "drop" | "lose" | void;
+
 let cluster: ProcessCluster;
 beforeAll(async () => void (cluster = await ProcessCluster.open(1)));
 afterAll(() => cluster.close());
@@ -55,7 +57,7 @@ function start(name: string, args: readonly string[], env = {}) {
  * @param before runs before a request is passed on. With `drop` the request is lost, and with `lose` its response
  * @returns the URL of the proxy
  */
-async function proxy(target: string, before: (request: Passing) => Promise<"drop" | "lose" | void>): Promise<string> {
+async function proxy(target: string, before: (request: Passing) => Fault | Promise<Fault>): Promise<string> {
   const server = createServer((request, response) => {
     const left = new AbortController();
     response.once("close", () => left.abort());
@@ -85,7 +87,7 @@ describe("the polling worker", () => {
     cluster.call(`/state/${id}/lock`, { method: "DELETE", headers: { "slct-lock": (JSON.parse(body) as Seen).Lock } });
 
   /** A proxy that disturbs only the first commit that ships an order. */
-  function atShipment(disturb: (body: string) => Promise<"drop" | "lose" | void>): Promise<string> {
+  function atShipment(disturb: (body: string) => Fault | Promise<Fault>): Promise<string> {
     let count = 0;
     return proxy(api(), async ({ body }) => (body.includes("shipped") && ++count === 1 ? disturb(body) : undefined));
   }
@@ -114,7 +116,7 @@ describe("the polling worker", () => {
   });
 
   test("repeats a commit whose response is lost, and ships once", async () => {
-    const worker = start("polling", [await atShipment(async () => "lose")]);
+    const worker = start("polling", [await atShipment(() => "lose")]);
     await pay("order-3");
     await pay("order-4");
     await worker.kill();
@@ -153,7 +155,7 @@ describe("the callback worker", () => {
     return worker;
   }
 
-  async function open(id: string, before: Parameters<typeof proxy>[1] = async () => undefined) {
+  async function open(id: string, before: Parameters<typeof proxy>[1] = () => undefined) {
     const port = await freeRun(1);
     const [worker, url] = [await listen(port), `http://127.0.0.1:${port}`];
     await create(id, { Callback: { Type: 1, URI: await proxy(url, before) } });
@@ -167,7 +169,7 @@ describe("the callback worker", () => {
 
   test("counts each bid once, although a response is lost and the worker is killed", async () => {
     let calls = 0;
-    const { worker, port } = await open("auction-1", async () => (++calls === 2 ? "lose" : undefined));
+    const { worker, port } = await open("auction-1", () => (++calls === 2 ? "lose" : undefined));
     await send("bids-auction-1", ada);
     await send("bids-auction-1", "no bid");
     await worker.kill();
@@ -190,7 +192,7 @@ describe("the callback worker", () => {
 
   test("refuses a call without the right signature, and the state of another program", async () => {
     const call = Promise.withResolvers<Passing>();
-    const { url } = await open("lottery-1", async (request) => call.resolve(request));
+    const { url } = await open("lottery-1", (request) => call.resolve(request));
     const { headers, body } = await call.promise;
     const signed = Object.entries(headers).filter(([name]) => name.startsWith("webhook-")) as [string, string][];
     const statusOf = async (init: RequestInit) => (await fetch(url, { method: "POST", ...init })).status;

@@ -258,7 +258,7 @@ test("the log stays bounded while the node runs", async () => {
 
 test("`await using` stops the worker, and then the node", async () => {
   const { dir } = newProject();
-  const greet = workflow("greet", { version: 1 }, async () => "hello");
+  const greet = workflow("greet", { version: 1 }, (p) => p.step("greet", () => "hello"));
   let pid: number;
   {
     await using node = await embed({ dir });

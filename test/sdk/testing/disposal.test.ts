@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { worker, workflow, type Client } from "../../../sdk/sdk.ts";
 import { createTestCluster } from "../../../src/testing/testing.ts";
 
-const greet = workflow("greet", { version: 1 }, async (_, name: string) => `Hello ${name}`);
+const greet = workflow("greet", { version: 1 }, (p, name: string) => p.step("greet", () => `Hello ${name}`));
 
 test("a test cluster is closed, even after an error", async () => {
   let client: Client | undefined;
