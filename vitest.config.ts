@@ -29,7 +29,7 @@ const real = ["test/{e2e,faults,integrations}/**/*.test.ts", "test/migrations/{p
 const core = {
   real: [
     "test/e2e/deploy/{image,packages}.test.ts",
-    "test/e2e/start.test.ts",
+    "test/e2e/states.test.ts",
     "test/e2e/sdk/{commonjs,tutorial}.test.ts",
     "test/faults/crash-sites.test.ts",
     "test/integrations/clients/python-{packages,workflows}*.test.ts",
