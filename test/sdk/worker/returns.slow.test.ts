@@ -132,6 +132,6 @@ test("W23 a run that cannot be paused now is paused later, and not delivered all
   expect(Math.max(...deliveries)).toBeLessThan(20);
   isRefused = false;
   await cluster.advance("2m");
-  expect((await cluster.client.getState(bad.id)).PausedReason).toMatch(/^its code threw Error: \(returns\.test/);
+  expect((await cluster.client.getState(bad.id)).PausedReason).toMatch(/^its code threw Error: \(returns\.slow\.test/);
   expect((await cluster.client.getState(id)).Status).toBe("pending");
 });

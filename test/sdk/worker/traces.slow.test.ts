@@ -172,7 +172,7 @@ describe("with a codec", () => {
   test("the caller of an object gets the trace, and the promise shows nothing of it", async () => {
     const { id, client, stored } = await startHidden((p) => p.call(till.of("1").buy, null));
     expect(traceOf(await failureOf(client.run(id).result()))).toEqual(declined);
-    expect(stored()).not.toMatch(/traces\.test|Declined|no money/);
+    expect(stored()).not.toMatch(/traces\.slow\.test|Declined|no money/);
   });
 
   test("so it is when a client rejects a promise", async () => {
@@ -183,14 +183,16 @@ describe("with a codec", () => {
       await response;
     });
     await client.reject(promise, await failureOf(Promise.resolve().then(charge)));
-    expect(stored()).not.toContain("traces.test");
+    expect(stored()).not.toContain("traces.slow.test");
     expect(traceOf(await cluster.complete(failureOf(client.run(id).result())))).toEqual(declined);
   });
 
   test("only a client with the codec reads the reason of a pause", async () => {
     const { id, client, stored } = await startHidden((p) => p.sleep("1s").then(charge));
-    expect((await client.run(id).get()).PausedReason).toMatch(/^its code threw Declined: no money \(traces\.test/);
-    expect(stored()).not.toMatch(/traces\.test|Declined|no money/);
+    expect((await client.run(id).get()).PausedReason).toMatch(
+      /^its code threw Declined: no money \(traces\.slow\.test/,
+    );
+    expect(stored()).not.toMatch(/traces\.slow\.test|Declined|no money/);
   });
 
   test.each([
