@@ -78,7 +78,7 @@ describe("imports", () => {
         (ts.canHaveModifiers(node) &&
           (ts.getModifiers(node) ?? []).some(({ kind }) => kind === ts.SyntaxKind.DefaultKeyword));
       const isStar = (node: ts.Node) => ts.isExportDeclaration(node) && node.exportClause === undefined;
-      return [...nodesOf(tree)]
+      return nodesOf(tree)
         .filter((node) => isDefault(node) || isStar(node))
         .map((node) => `${path}:${lineOf(tree, node)}`);
     };
@@ -90,11 +90,13 @@ describe("imports", () => {
 describe("size and names", () => {
   test(`no function has more than ${functionLinesMax} lines`, () => {
     const rule = ({ path, tree }: Source) =>
-      [...nodesOf(tree)].filter(isMeasured).flatMap((node) => {
-        const first = lineOf(tree, node);
-        const lines = tree.getLineAndCharacterOfPosition(node.end).line + 2 - first;
-        return lines > functionLinesMax ? [`${path}:${first}: ${lines} lines`] : [];
-      });
+      nodesOf(tree)
+        .filter(isMeasured)
+        .flatMap((node) => {
+          const first = lineOf(tree, node);
+          const lines = tree.getLineAndCharacterOfPosition(node.end).line + 2 - first;
+          return lines > functionLinesMax ? [`${path}:${first}: ${lines} lines`] : [];
+        });
     check(rule, { path: "api/x.ts", text: `const f = () => {\n${"  x;\n".repeat(functionLinesMax)}};` });
   });
 
@@ -135,7 +137,9 @@ describe("purity", () => {
         (ts.isPropertyAccessExpression(node) && node.getText(tree) === "Math.random") ||
         ts.isAwaitExpression(node) ||
         node.kind === ts.SyntaxKind.AsyncKeyword;
-      return [...nodesOf(tree)].filter(isImpure).map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
+      return nodesOf(tree)
+        .filter(isImpure)
+        .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
     };
     check(rule, { path: "raft/x.ts", text: `const t = Date.now();` });
     check(rule, { path: "raft/x.ts", text: `const r = Math.random();` });
@@ -145,7 +149,7 @@ describe("purity", () => {
   test("tests do not sleep", () => {
     const rule = ({ path, tree }: Source) => {
       if (!path.startsWith("test/") || mayPause.has(path)) return [];
-      const sleeps = [...nodesOf(tree)].filter((node) => ts.isCallExpression(node) && isSleep(node, tree));
+      const sleeps = nodesOf(tree).filter((node) => ts.isCallExpression(node) && isSleep(node, tree));
       return sleeps.map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
     };
     check(rule, { path: "test/x.test.ts", text: `await new Promise((done) => setTimeout(done, 1_000));` });
@@ -154,7 +158,7 @@ describe("purity", () => {
 
   test("no test is alone, or skipped except by test/needs.ts", () => {
     const rule = ({ path, tree }: Source) =>
-      [...nodesOf(tree)]
+      nodesOf(tree)
         .filter(
           (node) =>
             ts.isPropertyAccessExpression(node) &&
@@ -170,7 +174,7 @@ test("code compares no cluster version with a number", () => {
   const comparison = /^(.*version(Of|In)?(\(.*\))? ([<>]=?|[!=]==) [1-9]\d*|[1-9]\d* ([<>]=?|[!=]==) \S*version\S*)$/i;
   const rule = ({ path, tree }: Source) => {
     if (!/^(api|cluster|console|select|src)\//.test(path)) return [];
-    return [...nodesOf(tree)]
+    return nodesOf(tree)
       .filter((node) => ts.isBinaryExpression(node) && comparison.test(node.getText(tree)))
       .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
   };
@@ -194,7 +198,7 @@ test("only format.ts and stored.ts of runs/ know the layouts of a run, and tell 
       (ts.isBindingElement(node) && node.name.getText(tree) === "slct");
     const writesLayout = (node: ts.Node) =>
       ts.isPropertyAssignment(node) && node.name.getText(tree) === "slct" && ts.isNumericLiteral(node.initializer);
-    return [...nodesOf(tree)]
+    return nodesOf(tree)
       .filter((node) => isMemberTest(node) || usesMember(node) || writesLayout(node))
       .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
   };
