@@ -19,7 +19,7 @@ test.for(seedsFrom(1, 180))("seed %i keeps all rules", { timeout }, async (seed)
   if (rule !== undefined) expect.fail(await explain(played, rule, releases));
 });
 
-test.for(seedsFrom(201, 40))("seed %i keeps all rules across an upgrade", { timeout }, async (seed) => {
+test.for(seedsFrom(201, 240))("seed %i keeps all rules across an upgrade", { timeout }, async (seed) => {
   const played = drawUpgradeCase(seed);
   const [rule] = (await trialOf(played, releases)).verdict.keys();
   if (rule !== undefined) expect.fail(await explain(played, rule, releases));
