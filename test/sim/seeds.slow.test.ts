@@ -6,10 +6,13 @@ import { drawConfig } from "../../tools/sim/config.ts";
 import { simulate } from "../../tools/sim/simulation.ts";
 import { seedsFrom } from "../seeds.ts";
 
-/** In the first, an heir owns a result twice. In the second, a request reaches a node that has closed its store. */
-const pinned = [244, 200_150];
+/**
+ * In 8 and 12, a value is sent again, and the count of the buffers must leave it out. In 244, an heir owns a result
+ * twice. In 200,150, a request reaches a node that has closed its store.
+ */
+const pinned = [8, 12, 244, 200_150];
 
-test.for([...seedsFrom(3, 12), ...pinned])("seed %i breaks no invariant", async (seed) => {
+test.for([...new Set([...seedsFrom(3, 12), ...pinned])])("seed %i breaks no invariant", async (seed) => {
   const { violation } = await simulate(drawConfig(seed));
   expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
 });

@@ -10,12 +10,12 @@ import { World, type Happening } from "./world.ts";
 import { storedSignalOf } from "../../../runs/format/run.ts";
 import { seedsFrom } from "../../seeds.ts";
 
-const seeds = 200;
+const seeds = seedsFrom(0, 199);
 const movesMax = 2000;
 
-test(`the invariants hold for ${seeds} seeds`, () => {
+test(`the invariants hold for ${seeds.length} seeds`, () => {
   const seen = new Set<string>();
-  for (const seed of seedsFrom(0, seeds - 1)) {
+  for (const seed of seeds) {
     try {
       new Trial(seed, seen).run();
     } catch (cause) {

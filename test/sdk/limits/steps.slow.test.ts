@@ -3,11 +3,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { workflow, type StepContext } from "../../../sdk/sdk.ts";
 import { chanceOf } from "../../../src/testing/plan.ts";
 import { createTestCluster } from "../../../src/testing/testing.ts";
+import { seedsFrom } from "../../seeds.ts";
 
-const seedsCount = Number(process.env["SEEDS"] ?? 10);
+const seeds = seedsFrom(1, Number(process.env["SEEDS"] ?? 10));
 const limits = { concurrency: 2, rate: "3/10s" } as const;
 
-test.for(Array.from({ length: seedsCount }, (_, n) => n + 1))("seed %i", async (seed) => {
+test.for(seeds)("seed %i", async (seed) => {
   const cluster = createTestCluster({ seed, attemptsMax: 1000 });
   onTestFinished(() => cluster.close());
   const chance = chanceOf(seed, "steps");

@@ -9,10 +9,10 @@ import { schedules, scheduler } from "../../../sdk/schedules.ts";
 import { activity, batch, encrypted, Failure, implement, object, typed, workflow } from "../../../sdk/sdk.ts";
 import type { ObjectContext, RunContext } from "../../../sdk/sdk.ts";
 import { createTestCluster } from "../../../src/testing/testing.ts";
+import { seedsFrom } from "../../seeds.ts";
 import { randomValue } from "./random-values.ts";
 
-const count = Number(process.env["VALUE_SEEDS"] ?? 12);
-const offset = Number(process.env["SEED_OFFSET"] ?? 0);
+const seeds = seedsFrom(1, Number(process.env["VALUE_SEEDS"] ?? 12));
 
 const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 const failing = workflow("failing", { version: 1 }, (_, value: unknown) =>
@@ -83,7 +83,7 @@ async function withOthers(p: RunContext, value: unknown, see: See): Promise<void
 const codecs = { "without a codec": undefined, "with a codec": encrypted(new Uint8Array(32)) };
 
 describe.each(Object.entries(codecs))("%s", (_, codec) => {
-  test.each(Array.from({ length: count }, (_, at) => offset + at + 1))("the values of seed %i", async (seed) => {
+  test.each(seeds)("the values of seed %i", async (seed) => {
     const cluster = createTestCluster();
     onTestFinished(() => cluster.close());
     const client = cluster.newClient(codec && { codec });
