@@ -2,14 +2,8 @@
 import { availableParallelism } from "node:os";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-/** The package under its own name, from source: as in examples/. */
-const resolve = {
-  alias: [
-    { find: /^slct\/(client|sdk|otel|ai|ai\/chat|schedules)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` },
-    { find: "slct/embedded", replacement: `${import.meta.dirname}/src/embedded/embed.ts` },
-    { find: "slct/testing", replacement: `${import.meta.dirname}/src/testing/testing.ts` },
-  ],
-};
+// Node.js keeps the code that it has compiled here. The workers of vitest share it with the programs that the tests start.
+process.env["NODE_COMPILE_CACHE"] ??= `${import.meta.dirname}/node_modules/.cache/node`;
 
 // A node refuses SLCT_* variables that it does not know, so the processes of the tests must not inherit this one.
 const excused = (process.env["SLCT_TEST_WITHOUT"] ?? "").split(",").map((name) => name.trim());
@@ -41,7 +35,6 @@ const core = {
 export default defineConfig(({ mode }) => {
   const isCore = mode === "core";
   const project = (name: string, own: TestProjectInlineConfiguration["test"]): TestProjectInlineConfiguration => ({
-    resolve,
     test: {
       name,
       provide: { excused, authorities, isCore },
@@ -49,8 +42,8 @@ export default defineConfig(({ mode }) => {
       // Far more than any test takes: on a busy machine nothing is to fail for being slow.
       testTimeout: name === "slow" ? 900_000 : 300_000,
       hookTimeout: name === "slow" ? 900_000 : 60_000,
-      // All projects use the same modules, which are then compiled only once.
-      fsModuleCache: true,
+      // Node.js loads the sources itself, as it does for users. Vite would transform each file, and slow down each call.
+      experimental: { viteModuleRunner: false, nodeLoader: false },
       ...own,
     },
   });

@@ -84,8 +84,8 @@ test.runIf(needs("/proc/self"))(
 test("a module that is evaluated twice, and a symbolic link, share one node, which the last close stops", async () => {
   const { project, dir } = newProject();
   const first = await embedded({ dir });
-  vi.resetModules();
-  const reloaded = await import("../../../src/embedded/embed.ts");
+  const built = new URL("../../../dist/src/embedded/embed.js", import.meta.url);
+  const reloaded = (await import(built.href)) as { embed: typeof embed };
   expect(reloaded.embed).not.toBe(embed);
   symlinkSync(dir, join(project, "link"));
   const second = await reloaded.embed({ dir: join(project, "link") });

@@ -18,6 +18,8 @@ function run([command = "", ...args]: readonly string[], root: string, code: str
     const store = openObjectStore(${JSON.stringify(`file:${root}`)}, {}); ${code}`;
   const ran = spawnSync(command, [...args, process.execPath, "--input-type=module", "-e", program], {
     encoding: "utf8",
+    // The cache of Node.js renames files too.
+    env: { ...process.env, NODE_DISABLE_COMPILE_CACHE: "1" },
   });
   expect(ran.stderr).toBe("");
   return ran.stdout;
