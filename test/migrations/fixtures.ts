@@ -9,7 +9,14 @@ import { projectDir } from "../../src/cli/local/project.ts";
 import type { Recorded } from "./contents/orders.ts";
 
 const folder = join(projectDir, "test/migrations/fixtures");
-const firstWith = { gates: "0.2.0", limits: "0.4.0", debts: "0.4.0", embedded: "0.4.0", valuesInBackups: "0.5.0" };
+const firstWith = {
+  gates: "0.2.0",
+  limits: "0.4.0",
+  debts: "0.4.0",
+  embedded: "0.4.0",
+  valuesInBackups: "0.5.0",
+  version4: "0.5.0",
+};
 
 export function has(release: string, feature: keyof typeof firstWith): boolean {
   return release.localeCompare(firstWith[feature], "en", { numeric: true }) >= 0;

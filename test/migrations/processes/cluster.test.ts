@@ -141,7 +141,10 @@ describe.runIf(needs("tar")).for(releases)("three killed nodes of %s", (release)
 
   test("finish their runs after a kill during each rise of the cluster version", async () => {
     const site = await unpackSite(release);
-    for (let version = 4; version <= newestVersion; version++) await killAt(site, version);
+    for (let version = has(release, "version4") ? 5 : 4; version <= newestVersion; version++)
+      await killAt(site, version);
+    // A killed node may have had a callback, whose lease would last for another 30 s.
+    setClock(new Date(Date.now() + 60_000).toISOString());
     const client = await start(site, nodes);
     await expectAllToEnd(site, client);
     await expectEqualReplicas(site, client);
