@@ -73,8 +73,8 @@ export interface TestWorker extends Worker {
 
 /** The most processor time in which the cluster must become quiet, ms. Real time would depend on the load of the machine. */
 const quietWithinMs = 30_000;
-/** The processor time counts only after this real time. To read it is a system call, and most waits are shorter. */
-const unwatchedMs = 100;
+/** A wait reads the processor time only this often, because that is a system call. */
+const checkEveryMs = 100;
 /** A longer turn of the event loop does not count for the limits of steps: a debugger may have stopped this process. */
 const turnMsMax = 100;
 /** The cluster is quiet after so many turns of the event loop without activity. */
@@ -220,7 +220,7 @@ export class TestCluster {
    */
   async untilQuiescent(): Promise<void> {
     const { isRemote } = this.#options;
-    const watchedFromMs = isRemote ? Infinity : realMs() + unwatchedMs;
+    let checkAtMs = isRemote ? Infinity : realMs() + checkEveryMs;
     let end: number | undefined;
     for (let quiet = 0; quiet < quietTurns;) {
       const beganMs = realMs();
@@ -234,7 +234,8 @@ export class TestCluster {
       if (isRemote && this.#isClosed) return;
       // The other program needs the processor.
       if (isRemote && requests <= 0 && running > 0) await nextMillisecond();
-      if (quiet > 0 || realMs() < watchedFromMs) continue;
+      if (quiet > 0 || realMs() < checkAtMs) continue;
+      checkAtMs = realMs() + checkEveryMs;
       end ??= processorMs() + quietWithinMs;
       if (processorMs() <= end) continue;
       if (!this.addRealTime(Infinity)) {
