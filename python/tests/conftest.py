@@ -1,9 +1,10 @@
-"""The fixtures: three real nodes with a TypeScript worker, and Python workers that end with their test."""
+"""The fixtures: real nodes with a TypeScript worker, and Python workers that end with their test."""
 
 import os
 import sys
 import threading
 import uuid
+from contextlib import contextmanager
 
 import pytest
 
@@ -24,13 +25,32 @@ def no_variables():
         yield
 
 
-@pytest.fixture(scope="session")
-def cluster(tmp_path_factory):
+@contextmanager
+def cluster_with_callers(directory, nodes):
     with (
-        Cluster(tmp_path_factory.mktemp("cluster")) as cluster,
+        Cluster(directory, nodes=nodes) as cluster,
         running("node", ROOT / "test/integrations/clients/python-callers.ts", *cluster.endpoints),
     ):
         yield cluster
+
+
+@pytest.fixture(scope="session")
+def one_node(tmp_path_factory):
+    with cluster_with_callers(tmp_path_factory.mktemp("node"), nodes=1) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="session")
+def three_nodes(tmp_path_factory):
+    with cluster_with_callers(tmp_path_factory.mktemp("cluster"), nodes=3) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def cluster(request):
+    """The tests of workflows and wheels kill no node, so they share one. Those of clients and activities get three."""
+    needs_one = request.path.name.startswith(("test_workflow", "test_wheel"))
+    return request.getfixturevalue("one_node" if needs_one else "three_nodes")
 
 
 @pytest.fixture(scope="session")
