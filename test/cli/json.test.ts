@@ -1,7 +1,7 @@
 /** The JSON that a command reads from a file. */
 import { describe, expect, test } from "vitest";
 import { messageOf } from "../../src/cli/errors.ts";
-import { inputOf } from "../../src/cli/output/json.ts";
+import { inputOf, valueOf } from "../../src/cli/output/json.ts";
 
 function errorOf(text: string): string {
   try {
@@ -31,4 +31,18 @@ describe.each([
   test("names the line of a comment before the value", () => {
     expect(errorOf(`\n// note\n{ "a": "${first}" }\n`)).toContain("in line 2");
   });
+});
+
+test.for(["1234567890123456.78", "1.000000000000000001", "9007199254740993.0", "1e999"])(
+  "the number %s is refused, because a run would get another one",
+  (number) => expect(errorOf(`{"a": "\\"", "v": ${number}}`)).toContain(`cannot read ${number} exactly`),
+);
+
+test.for(["0.1", "1.0", "0.30000000000000004", "-0.10000000000000001", "1e300", '"1.000000000000000001"'])(
+  "%s is read as JavaScript reads it",
+  (text) => expect(inputOf(text)).toBe(JSON.parse(text)),
+);
+
+test.for([inputOf, valueOf])("a byte order mark is ignored", (read) => {
+  expect(read('\uFEFF{"a":1}\r')).toEqual({ a: 1 });
 });

@@ -15,7 +15,7 @@ import { key, time } from "../input/arguments.ts";
 import { readCase } from "../input/cases.ts";
 import { noteOf, Unfinished, UsageError } from "../errors.ts";
 import { inputLines } from "../input/input.ts";
-import { valueOf, writeJson } from "../output/json.ts";
+import { inputOf, valueOf, writeJson } from "../output/json.ts";
 import { repeatable, type OnEffect } from "../repeatable.ts";
 import { act, type Shell } from "../shell.ts";
 
@@ -107,7 +107,7 @@ function withId<T>({ requestId = randomHex(8) }: Options, run: (id: string, onEf
 /** The value as the codec of `--codec` sends it. A codec gets JSON as the SDK parses it. */
 async function encoded<T>({ codecs }: Shell, chan: unknown, value: T): Promise<T> {
   if (value === undefined || codecs.length === 0) return value;
-  return encodeSent(codecs, chan, JSON.parse(writeJson(value)) as T);
+  return encodeSent(codecs, chan, inputOf(writeJson(value)) as T);
 }
 
 interface One {
@@ -156,6 +156,12 @@ function lineValue(text: string, { line, id, text: plain }: Options & { readonly
   try {
     return valueOf(text, plain);
   } catch (error) {
+    // The first line of an indented file is only its opening bracket.
+    if (line === 1 && /^\s*[[{]\s*$/.test(text))
+      throw new UsageError(
+        (error as Error).message,
+        'Each line is a value. Give a whole file as an argument: "$(cat FILE)".',
+      );
     if (line === 1) throw error;
     const next = `Each line is a value. Correct it, and go on with --request-id ${id}`;
     throw new Unfinished(new UsageError(`line ${line} is ${(error as Error).message}`), next);

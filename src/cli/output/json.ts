@@ -1,6 +1,7 @@
 /**
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
+import { findRounded } from "../../../api/wire/json/numbers.ts";
 import { compactJson } from "../../../api/wire/json/reader.ts";
 import type { SlctError } from "../../../protocol/errors.ts";
 import { isBigInt, plainView } from "../../../protocol/forms.ts";
@@ -27,16 +28,21 @@ export function readJson(text: string): Json {
 }
 
 /** Parses a value for the code of a workflow, which has only the numbers of JavaScript. @throws UsageError */
-export function inputOf(text: string): Json {
-  checkJson(text);
+export function inputOf(written: string): Json {
+  const text = checkedJson(written);
   checkNumbers(text);
   return JSON.parse(text) as Json;
 }
 
-/** The reader of the nodes names the line of each mistake, and refuses a key that `JSON.parse` would overwrite. */
-function checkJson(text: string): void {
+/**
+ * The reader of the nodes names the line of each mistake, and refuses a key that `JSON.parse` would overwrite.
+ * @returns the text without the byte order mark that `"$(cat file)"` passes on
+ */
+function checkedJson(written: string): string {
+  const text = written.replace(/^\uFEFF+/, "");
   try {
     compactJson(Buffer.from(text), { jsonDepthMax: unparsed.depthMax, jsonValuesMax: Infinity });
+    return text;
   } catch (error) {
     const { code, message } = error as SlctError;
     if (code === "unsafe_number") checkNumbers(text);
@@ -48,19 +54,10 @@ function checkJson(text: string): void {
   }
 }
 
-/** Refuses the numbers that are too large to be exact, and those that would become 0. */
 function checkNumbers(text: string): void {
-  let isInString = false;
-  for (const { 0: token, index } of text.matchAll(/\\.|"|-?\d[\d.eE+-]*/g)) {
-    if (token === '"') isInString = !isInString;
-    else if (!isInString && !isExact(token))
-      throw new UsageError(`cannot read ${token} exactly${lineOf(text, index)}`, "Put the number in quotes.");
-  }
-}
-
-function isExact(token: string): boolean {
-  const size = Math.abs(Number(token));
-  return size === 0 ? !/^[^eE]*[1-9]/.test(token) : size <= Number.MAX_SAFE_INTEGER;
+  const rounded = findRounded(text);
+  if (rounded === undefined) return;
+  throw new UsageError(`cannot read ${rounded.shown} exactly${lineOf(text, rounded.at)}`, "Put the number in quotes.");
 }
 
 /** Empty for a text of one line. */
@@ -110,6 +107,5 @@ function withBytesAsJson(this: Readonly<Record<string, unknown>>, name: string, 
  */
 export function valueOf(text: string, plain = false): Json {
   if (plain) return text;
-  checkJson(text);
-  return readJson(text);
+  return readJson(checkedJson(text));
 }
