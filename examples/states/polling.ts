@@ -57,7 +57,9 @@ async function request(method: string, path: string, body?: string): Promise<{ s
       if (response.status < 500) return { status: response.status, text };
       console.error(`${asked}: ${text}`);
     } catch (error) {
-      console.error(`${asked}: ${String(error)}`);
+      console.error(
+        `${asked}: ${String(error instanceof Error && error.cause instanceof Error ? error.cause : error)}`,
+      );
     }
     endpoint = endpoints[(endpoints.indexOf(asked) + 1) % endpoints.length];
     await sleep(500);

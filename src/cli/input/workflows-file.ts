@@ -19,7 +19,7 @@ type Exports = Partial<Record<string, unknown>>;
 
 const example = "The file is a module such as: export const workflows = [order, billing];";
 const forTypeScript =
-  "Node.js runs TypeScript whose imports end in .ts, and which has no enums or parameter properties. Otherwise give the compiled file.";
+  "Node.js runs TypeScript whose imports end in .ts, which imports types with `import type`, and which has no enums or parameter properties. Otherwise give the compiled file.";
 
 /** @throws UsageError */
 export async function loadWorkflows(file: string): Promise<Loaded> {
