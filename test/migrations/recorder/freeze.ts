@@ -12,7 +12,7 @@ import { previousArchive } from "../../../tools/previous-release.ts";
 const [checkout = "", ...libraries] = process.argv.slice(2);
 const built = ["api", "cluster", "login", "migrations", "protocol", "raft", "runs", "sdk", "select", "src"];
 const files = [
-  ...["package.json", "python/slct"],
+  ...["package.json", "python/slct", "python/slct_command.py"],
   ...built.map((folder) => `dist/${folder}`),
   ...libraries.map((name) => `node_modules/${name}`),
 ];
