@@ -137,7 +137,7 @@ describe("the polling worker", () => {
       second = start("polling", [api()]);
       // This saves the wait for the end of the lease.
       await release("order-6", body);
-      return "drop";
+      return "drop" as const;
     });
     const first = start("polling", [endpoint]);
     await pay("order-6");

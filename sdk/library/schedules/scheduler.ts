@@ -2,14 +2,7 @@
  * A schedule is a keyed object that sends itself a message for its next time. So it needs a worker only when something is
  * due, and cannot start a run twice.
  */
-import {
-  inputOfOldPlan,
-  lookAtOldRuns,
-  ofOldPlan,
-  oldRunsOf,
-  releasedHolder,
-  type OldRuns,
-} from "./old-schedules.ts";
+import { inputOfOldPlan, lookAtOldRuns, ofOldPlan, oldRunsOf, releasedHolder, type OldRuns } from "./old-schedules.ts";
 import type { Json } from "../../client.ts";
 import { Failure, isSlctError } from "../../values/errors.ts";
 import { inputOf, passing, toStored } from "../../values/stored/json.ts";
