@@ -253,7 +253,7 @@ test("with a codec a node shows the waits, and a client with that codec everythi
 
 test("a run that is started by its name has no version, until its first worker chooses one", async () => {
   const seed = "0123456789abcdef0123456789abcdef";
-  const Data = { slct: 9, process: ["main"], version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
+  const Data = { slct: 12, process: ["main"], version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
   const run = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
   expect((await cluster.client.getState(run.id)).Data).toEqual({
     ...Data,
