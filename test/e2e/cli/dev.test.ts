@@ -125,7 +125,8 @@ test.runIf(needs("bash"))("--demo opens the order that waits, and its lines fini
   );
   expect(result).toContain("parcel 1042");
   expect(query?.match(/order\/104\d/g)?.sort()).toEqual(["order/1042", "order/1043"]);
-  expect(schedule).toContain("stocktake/shelves-");
+  // If a minute has begun meanwhile, the last run is the one that is queued behind the first.
+  expect(schedule).toMatch(/^Last run +(stocktake|slct\.schedule\.queued)\/shelves-/m);
   expect(limits).toMatch(/export +concurrency +each key +2 +2 +2 +5\n/);
   expect(await interrupt(dev)).toBe(0);
 });
